@@ -14,8 +14,8 @@ use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use iono_challenge::{RequestSignature, Route};
 use iono_net::client_of;
-use iono_slots::now;
 
+use crate::calendar::now;
 use crate::handler_error::HandlerError;
 use crate::node::Node;
 use crate::slot::{ActiveSlot, Use};

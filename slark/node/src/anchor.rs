@@ -14,11 +14,11 @@ use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::ISlarkRegistry;
 use iono_challenge::SLOTS_PER_ERA;
-use iono_slots::now;
 use iono_tasks::Periodic;
 use iono_telemetry::{Check, fail_point};
 use tokio_util::sync::CancellationToken;
 
+use crate::calendar::now;
 use crate::node::Node;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -56,7 +56,7 @@ enum Commitment {
 impl AnchorKeeper {
     /// Runs until the token is cancelled.
     pub(crate) async fn run(self, token: CancellationToken) {
-        let interval = CHECK_INTERVAL.min(Duration::from_secs(self.node.deployment.slots.length()));
+        let interval = CHECK_INTERVAL.min(self.node.calendar().slot_length());
         let mut rounds = Periodic::starting_now(interval).until(&token);
         while rounds.next().await {
             let Some(renewed) = token.run_until_cancelled(self.renew()).await else { return };
@@ -68,9 +68,8 @@ impl AnchorKeeper {
 
     async fn renew(&self) -> Result<()> {
         let Some(operator) = self.node.current_number().await else { return Ok(()) };
-        let slots = &self.node.deployment.slots;
-        let next_era = slots.era(slots.at(now())) + 1;
-        let first_slot = slots.first_of_era(next_era);
+        let next_era = self.node.calendar().era_at(now()) + 1;
+        let first_slot = self.node.deployment.slots.first_of_era(next_era);
         let anchor = self.node.state.borrow().network.anchor(operator, next_era);
         let end = anchor.map(|anchor| self.node.secrets.end_of(anchor));
         let commitment = match end {

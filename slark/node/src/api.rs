@@ -12,11 +12,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use iono_bindings::EraSummary;
 use iono_daemon::server::{self, Limits};
-use iono_slots::now;
 use iono_telemetry::Shutdown;
 use serde_json::json;
 
 use crate::admission::read;
+use crate::calendar::now;
 use crate::handler_error::{HandlerError, parse};
 use crate::measurements::{self, Rounds};
 use crate::node::{Node, PROPOSAL_TIMEOUT};
@@ -63,7 +63,7 @@ async fn latest_era(State(node): State<Arc<Node>>) -> Result<Response, HandlerEr
 }
 
 async fn status(State(node): State<Arc<Node>>) -> Response {
-    let slot = node.deployment.slots.at(now());
+    let slot = node.calendar().slot_at(now());
     let version = env!("CARGO_PKG_VERSION");
     Json(json!({ "operator": node.number(), "version": version, "clock": now(), "slot": slot }))
         .into_response()

@@ -13,6 +13,7 @@ use iono_challenge::{Network, OperatorVotes, ProviderResult, SlotPlan};
 use iono_database::{Change, SharedStore, StoredLog};
 use iono_rewards::{Ledger, UndecodableEvent};
 use iono_slots::{Deployment, Snapshots};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// Slots whose states are kept: the present one, the one before, and one to derive both from after a re-org.
@@ -38,9 +39,9 @@ pub(crate) struct ChainState {
     pub(crate) incomplete: BTreeMap<u64, u64>,
     /// Whether the last block that was applied was the chain's newest.
     pub(crate) is_current: bool,
-    /// Unix seconds of the last block that was followed; 0 in states that were derived from the store. A rest on a fast
+    /// The time of the last block that was followed; 1970 in states that were derived from the store. A rest on a fast
     /// chain lets it fall behind by up to [`iono_chain::MAX_REST`], but never at the start of a slot.
-    pub(crate) time: u64,
+    pub(crate) time: Timestamp,
     next: u64,
 }
 

@@ -11,17 +11,19 @@ use iono_chain::Rpc;
 use iono_daemon::check::{Connected, Findings};
 use iono_daemon::drand;
 use iono_daemon::settings::Settings as _;
-use iono_slots::{Deployment, now};
+use iono_slots::Deployment;
+use iono_time::Timestamp;
 
+use crate::calendar::now;
 use crate::config::{Config, DRAND_SETTING};
 use crate::secrets::Secrets;
 use crate::{anchor, endpoint_check, spot_check};
 
-/// Largest difference between this machine's clock and a new block, in seconds. Blocks may be that old on chains where
-/// they are rare.
-const MAX_BLOCK_AGE: u64 = 60;
+/// Largest difference between this machine's clock and a new block. Blocks may be that old on chains where they are
+/// rare.
+const MAX_BLOCK_AGE: Duration = Duration::from_mins(1);
 /// No block is from the future, except for small differences of the clocks.
-const MAX_LEAD: u64 = 3;
+const MAX_LEAD: Duration = Duration::from_secs(3);
 
 /// Runs all checks; stops early when the next ones are impossible.
 pub(crate) async fn run(config: &Config, findings: &mut Findings) {
@@ -93,23 +95,19 @@ async fn check_spot_checks(
 async fn check_clock(rpc: &Rpc) -> Result<String> {
     let block = rpc.provider().get_block_by_number(alloy::eips::BlockNumberOrTag::Latest).await?;
     let time = block.context("the RPC has no block")?.header.timestamp;
-    judge_clock(now(), time)
+    judge_clock(now(), Timestamp::from_secs(time))
 }
 
-fn judge_clock(now: u64, block: u64) -> Result<String> {
+fn judge_clock(now: Timestamp, block: Timestamp) -> Result<String> {
     let advice = "slots begin by unix time, so use NTP";
-    ensure!(block <= now + MAX_LEAD, "this machine's clock is {} seconds slow: {advice}", block - now);
-    let age = now.saturating_sub(block);
+    let lead = block.saturating_duration_since(now);
+    ensure!(lead <= MAX_LEAD, "this machine's clock is {} seconds slow: {advice}", lead.as_secs());
+    let age = now.saturating_duration_since(block);
     ensure!(
         age <= MAX_BLOCK_AGE,
-        "the newest block is {} old: the clock is fast ({advice}), or the chain stands still",
-        humantime(age)
+        "the newest block is {age:?} old: the clock is fast ({advice}), or the chain stands still"
     );
-    Ok(format!("the newest block is {} old", humantime(age)))
-}
-
-fn humantime(seconds: u64) -> String {
-    format!("{:?}", Duration::from_secs(seconds))
+    Ok(format!("the newest block is {age:?} old"))
 }
 
 /// Checks that the key's operator is in the set of this era or the next; returns its number and a description.
@@ -136,10 +134,11 @@ mod tests {
 
     #[test]
     fn a_wrong_clock_is_found() {
-        assert!(judge_clock(1_000, 990).is_ok() && judge_clock(1_000, 1_002).is_ok());
-        let slow = judge_clock(1_000, 1_100).unwrap_err().to_string();
+        let at = Timestamp::from_secs;
+        assert!(judge_clock(at(1_000), at(990)).is_ok() && judge_clock(at(1_000), at(1_002)).is_ok());
+        let slow = judge_clock(at(1_000), at(1_100)).unwrap_err().to_string();
         assert!(slow.contains("100 seconds slow"), "{slow}");
-        let fast = judge_clock(1_100, 1_000).unwrap_err().to_string();
+        let fast = judge_clock(at(1_100), at(1_000)).unwrap_err().to_string();
         assert!(fast.contains("100s old"), "{fast}");
     }
 }

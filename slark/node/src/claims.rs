@@ -5,6 +5,7 @@ use alloy::sol_types::SolCall;
 use anyhow::{Context as _, Result};
 use futures::stream::{self, StreamExt as _};
 use iono_bindings::{ILicenseRewards, IStakeRewards};
+use iono_primitives::ProviderId;
 use iono_rewards::math::SPON;
 use iono_telemetry::fail_point;
 use rand::seq::SliceRandom as _;
@@ -30,7 +31,7 @@ pub(crate) async fn claim_for_all(node: &Node, min_claim: u32) -> Result<()> {
     results.collect::<Vec<_>>().await.into_iter().collect()
 }
 
-async fn for_staker(node: &Node, provider: u32, staker: Address, least: U256) -> Result<()> {
+async fn for_staker(node: &Node, provider: ProviderId, staker: Address, least: U256) -> Result<()> {
     let contract = node.deployment.book.stake_rewards.context("the address book has no stakeRewards")?;
     let provider = U256::from(provider);
     let claimable = IStakeRewards::new(contract, &node.provider).claimable(provider, staker).call().await?;

@@ -68,7 +68,7 @@ impl Eras {
         let Deployment { book, slots, .. } = deployment;
         self.due = None;
         let Some(manager) = book.era_manager.filter(|_| state.is_current) else { return };
-        self.due = state.ledger.due(slots, state.time).map(|records| {
+        self.due = state.ledger.due(slots, state.time.as_secs()).map(|records| {
             Arc::new(Due {
                 digest: records.digest(book.chain_id, manager),
                 records,

@@ -10,14 +10,16 @@ use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use iono_challenge::{Ballot, BallotName};
 use iono_daemon::peers::PeerResponse;
 
+use crate::calendar::whole_seconds;
 use crate::node::{Node, PEER_TIMEOUT};
 use crate::peer_request::PeerRequest;
 use crate::slot::ActiveSlot;
 
 /// Ballots that are fetched at the same time.
 const CONCURRENT: usize = 64;
-/// The shortest and the longest wait for an author, in seconds.
-const AUTHOR_TIMEOUT: (u64, u64) = (1, 10);
+/// The shortest wait for an author, which otherwise gets a tenth of a turn.
+const MIN_AUTHOR_TIMEOUT: Duration = Duration::from_secs(1);
+const MAX_AUTHOR_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The valid ballots with these names, in any order.
 pub(crate) async fn fetch_ballots(
@@ -64,7 +66,7 @@ pub(crate) async fn find_omitted(node: &Node, slot: &Arc<ActiveSlot>, names: &[B
 }
 
 async fn fetch_from_author(node: &Node, slot: &Arc<ActiveSlot>, author: u32) -> Result<Ballot> {
-    let timeout = Duration::from_secs((slot.times.turn / 10).clamp(AUTHOR_TIMEOUT.0, AUTHOR_TIMEOUT.1));
+    let timeout = whole_seconds(slot.times.turn / 10).clamp(MIN_AUTHOR_TIMEOUT, MAX_AUTHOR_TIMEOUT);
     fetch_from(node, slot, author, author, timeout).await
 }
 

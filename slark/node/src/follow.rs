@@ -6,10 +6,12 @@ use std::time::Duration;
 use anyhow::Result;
 use iono_chain::{Follower, Update};
 use iono_daemon::ChainHandler;
-use iono_slots::{FirstBlocks, RestTimer, now};
+use iono_slots::{FirstBlocks, RestTimer};
 use iono_telemetry::{Shutdown, fail_point};
+use iono_time::Timestamp;
 use tokio::sync::watch;
 
+use crate::calendar::now;
 use crate::chain_state::{ChainState, History};
 use crate::measurements::{self, Rounds};
 use crate::node::Node;
@@ -49,7 +51,8 @@ impl ChainHandler for ChainFollower {
                 let mut applied = Ok(());
                 self.state.send_modify(|state| {
                     applied = state.apply(&self.node.deployment, logs, to.number);
-                    (state.is_current, state.time) = (applied.is_ok() && update.is_caught_up(), *timestamp);
+                    state.is_current = applied.is_ok() && update.is_caught_up();
+                    state.time = Timestamp::from_secs(*timestamp);
                 });
                 Ok(applied?)
             }
@@ -88,7 +91,7 @@ impl ChainFollower {
     }
 
     async fn start_slots(&mut self, head: u64) -> Result<()> {
-        let present = self.node.deployment.slots.at(now());
+        let present = self.node.calendar().slot_at(now());
         for slot in self.slots_to_start(present) {
             self.start(slot, head).await?;
             self.history.save(slot).await;
@@ -97,7 +100,7 @@ impl ChainFollower {
     }
 
     async fn start(&mut self, slot: u64, head: u64) -> Result<()> {
-        let Node { deployment, store, .. } = &*self.node;
+        let store = &self.node.store;
         let Some(first) = self.first_blocks.find(slot, head).await? else { return Ok(()) };
         let Some(seed) = self.seeds.of(first).await else { return Ok(()) };
         let (plan, state) = self.history.plan(slot, first, seed).await?;
@@ -109,7 +112,7 @@ impl ChainFollower {
         self.node.slots.retain(|active| active.plan.slot + 1 >= slot);
         metrics::gauge!("iono_slark_slot").set(slot as f64);
         let token = self.shutdown.token().child_token();
-        let Some(active) = ActiveSlot::new(&deployment.slots, first, plan, network, token) else {
+        let Some(active) = ActiveSlot::new(self.node.calendar(), first, plan, network, token) else {
             tracing::info!(slot, "no operator or no provider: nobody is challenged");
             return Ok(());
         };

@@ -20,14 +20,15 @@ use iono_bindings::IEraManager::{
 use iono_chain::{MinedTransaction, SendError};
 use iono_challenge::SLOTS_PER_ERA;
 use iono_database::LogQuery;
+use iono_primitives::ProviderId;
 use iono_rewards::Proven;
-use iono_slots::now;
 use iono_tasks::Periodic;
 use iono_telemetry::fail_point;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::batch::{self, MAX_RECORDS};
+use crate::calendar::{now, whole_seconds};
 use crate::claims;
 use crate::eras::Due;
 use crate::keeper_wait::{Progress, Wait};
@@ -54,7 +55,7 @@ impl Keeper {
 
     /// Runs until the token is cancelled.
     pub(crate) async fn run(mut self, token: CancellationToken) {
-        let era_seconds = self.node.deployment.slots.length() * SLOTS_PER_ERA;
+        let era_length = self.node.calendar().slot_length() * SLOTS_PER_ERA as u32;
         let mut wait = Wait::new(now(), self.progress());
         let keep = async {
             let mut rounds = Periodic::starting_after_pause(POLL);
@@ -63,7 +64,7 @@ impl Keeper {
                     wait = Wait::new(now(), self.progress());
                     continue;
                 }
-                wait.note_others(now(), self.progress(), era_seconds);
+                wait.note_others(now(), self.progress(), era_length);
                 if wait.is_over(now(), self.delay()) {
                     self.work(&mut wait).await;
                 }
@@ -115,21 +116,20 @@ impl Keeper {
         self.node.eras.borrow().due.clone().filter(|due| Some(due.records.summary.era) > closed)
     }
 
-    /// The chain's present era, and the seconds of a turn.
-    fn era_and_turn(&self) -> (u32, u64) {
-        let slots = &self.node.deployment.slots;
-        let slot = slots.at(self.node.state.borrow().time);
-        (slots.era(slot), slots.times(slot).turn)
+    /// The era at the time of the chain's last block.
+    fn present_era(&self) -> u32 {
+        self.node.calendar().era_at(self.node.state.borrow().time)
     }
 
-    /// Seconds for which work is left to the keepers before this one.
-    fn delay(&self) -> u64 {
-        let (era, turn) = self.era_and_turn();
-        turn * self.node.operators_before(era)
+    /// How long work is left to the keepers before this one.
+    fn delay(&self) -> Duration {
+        self.node.calendar().turn_length() * self.node.operators_before(self.present_era())
     }
 
     async fn close(&self) -> Result<()> {
-        let (node, (present, turn)) = (&self.node, self.era_and_turn());
+        let node = &self.node;
+        let present = self.present_era();
+        let turn = node.calendar().turn_length();
         let Some(due) = self.due() else { return Ok(()) };
         let summary = due.records.summary.clone();
         let era = summary.era;
@@ -144,8 +144,7 @@ impl Keeper {
             digest: due.digest,
             turn,
         };
-        let collected =
-            timeout(PEER_TIMEOUT + Duration::from_secs(turn / 10), collect(node, &set, own, &request));
+        let collected = timeout(PEER_TIMEOUT + whole_seconds(turn / 10), collect(node, &set, own, &request));
         let mut state = node.state.clone();
         let quorum = tokio::select! {
             quorum = collected => quorum.context("too few operators have the same records").flatten().with_context(cannot)?,
@@ -175,7 +174,7 @@ impl Keeper {
             metrics::counter!("iono_slark_records_applied_total").increment(applied as u64);
             if applied * 2 < count {
                 tracing::info!("another keeper applies the records");
-                *wait = Wait::giving_way(now(), self.progress(), self.era_and_turn().1);
+                *wait = Wait::giving_way(now(), self.progress(), self.node.calendar().turn_length());
                 break;
             }
         }
@@ -189,7 +188,8 @@ impl Keeper {
         // The derived records lag a little behind the state, and their proofs hold only for the summary that is on the
         // chain.
         let Some(applied) = applied.filter(|applied| applied.summary == all.summary) else { return Ok(None) };
-        let providers = all.providers.iter().filter(|one| !applied.providers.contains(&one.record.provider));
+        let providers =
+            all.providers.iter().filter(|one| !applied.providers.contains(&ProviderId(one.record.provider)));
         let call = |(records, proofs)| applyProvidersCall { records, proofs }.abi_encode();
         if let Some(batch) = self.fill(providers.take(MAX_RECORDS).collect(), call).await? {
             return Ok(Some(batch));

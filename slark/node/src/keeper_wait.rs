@@ -1,5 +1,9 @@
 //! When a keeper begins. It waits a turn for each keeper before it, and longer for as long as another one is at work.
 
+use std::time::Duration;
+
+use iono_time::Timestamp;
+
 /// Somebody who applies records slowly holds the keepers up for at most this part of an era.
 const ERA_PARTS: u64 = 4;
 
@@ -11,23 +15,23 @@ pub(crate) struct Progress {
     pub(crate) records: u64,
 }
 
-/// A keeper's wait for its turn. Times are unix seconds.
+/// A keeper's wait for its turn.
 #[derive(Debug)]
 pub(crate) struct Wait {
-    since: u64,
+    since: Timestamp,
     seen: Progress,
-    /// Least seconds to wait, also for the first keeper.
-    least: u64,
+    /// The shortest wait, also for the first keeper.
+    min_delay: Duration,
 }
 
 impl Wait {
-    pub(crate) fn new(now: u64, seen: Progress) -> Self {
-        Self { since: now, seen, least: 0 }
+    pub(crate) fn new(now: Timestamp, seen: Progress) -> Self {
+        Self { since: now, seen, min_delay: Duration::ZERO }
     }
 
     /// A wait of at least one turn, for a keeper that has seen another one apply the same records first.
-    pub(crate) fn giving_way(now: u64, seen: Progress, turn: u64) -> Self {
-        Self { least: turn, ..Self::new(now, seen) }
+    pub(crate) fn giving_way(now: Timestamp, seen: Progress, turn: Duration) -> Self {
+        Self { min_delay: turn, ..Self::new(now, seen) }
     }
 
     /// Notes this keeper's own work, which is no reason to wait.
@@ -36,16 +40,17 @@ impl Wait {
     }
 
     /// Notes what others have done: each record earns them some time.
-    pub(crate) fn note_others(&mut self, now: u64, progress: Progress, era_seconds: u64) {
+    pub(crate) fn note_others(&mut self, now: Timestamp, progress: Progress, era_length: Duration) {
         let seen = std::mem::replace(&mut self.seen, progress);
         let applied = progress.applied.saturating_sub(seen.applied);
-        let earned = (applied * era_seconds / ERA_PARTS).div_ceil(progress.records.max(1));
+        let earned_secs = (applied * era_length.as_secs() / ERA_PARTS).div_ceil(progress.records.max(1));
+        let earned = Duration::from_secs(earned_secs);
         self.since = if progress.era == seen.era { (self.since + earned).min(now) } else { now };
     }
 
-    /// Whether the wait is over for a keeper that leaves `delay` seconds to those before it.
-    pub(crate) fn is_over(&self, now: u64, delay: u64) -> bool {
-        now.saturating_sub(self.since) >= delay.max(self.least)
+    /// Whether the wait is over for a keeper that leaves `delay` to those before it.
+    pub(crate) fn is_over(&self, now: Timestamp, delay: Duration) -> bool {
+        now.saturating_duration_since(self.since) >= delay.max(self.min_delay)
     }
 }
 
@@ -53,13 +58,15 @@ impl Wait {
 mod tests {
     use super::*;
 
-    const TURN: u64 = 300;
+    const START: Timestamp = Timestamp::EPOCH;
+    const TURN: Duration = Duration::from_mins(5);
 
-    /// When the wait ends, while another keeper has applied so many of 10,000 records at each time.
-    fn end(mut wait: Wait, delay: u64, applied: impl Fn(u64) -> u64) -> u64 {
-        let is_over = |now: &u64| {
-            wait.note_others(*now, Progress { applied: applied(*now), ..start() }, 86_400);
-            wait.is_over(*now, delay)
+    /// After how many seconds the wait ends, while another keeper has applied so many of 10,000 records at each second.
+    fn end(mut wait: Wait, delay: Duration, applied: impl Fn(u64) -> u64) -> u64 {
+        let is_over = |second: &u64| {
+            let now = START + Duration::from_secs(*second);
+            wait.note_others(now, Progress { applied: applied(*second), ..start() }, iono_time::days(1));
+            wait.is_over(now, delay)
         };
         (0..).find(is_over).unwrap()
     }
@@ -70,14 +77,14 @@ mod tests {
 
     #[test]
     fn a_keeper_waits_while_another_works_and_takes_over_a_turn_after_it_stops() {
-        let until_1200 = |now: u64| now.min(1_200) / 24 * 60;
-        assert_eq!(end(Wait::new(0, start()), TURN, until_1200), 1_200 + TURN);
-        assert_eq!(end(Wait::new(0, start()), 0, until_1200), 0);
-        assert_eq!(end(Wait::giving_way(0, start(), TURN), 0, until_1200), 1_200 + TURN);
+        let until_1200 = |second: u64| second.min(1_200) / 24 * 60;
+        assert_eq!(end(Wait::new(START, start()), TURN, until_1200), 1_500);
+        assert_eq!(end(Wait::new(START, start()), Duration::ZERO, until_1200), 0);
+        assert_eq!(end(Wait::giving_way(START, start(), TURN), Duration::ZERO, until_1200), 1_500);
     }
 
     #[test]
     fn single_records_do_not_hold_a_keeper_up() {
-        assert!(end(Wait::new(0, start()), TURN, |now| now / 60) < TURN + 30);
+        assert!(end(Wait::new(START, start()), TURN, |second| second / 60) < 330);
     }
 }

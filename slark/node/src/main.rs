@@ -8,6 +8,7 @@ mod api;
 mod args;
 mod ballot;
 mod batch;
+mod calendar;
 mod chain_state;
 mod check;
 mod claims;

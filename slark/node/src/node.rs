@@ -15,6 +15,7 @@ use iono_quorum::aggregators;
 use iono_slots::Deployment;
 use tokio::sync::{Semaphore, watch};
 
+use crate::calendar::Calendar;
 use crate::chain_state::ChainState;
 use crate::eras::Eras;
 use crate::secrets::Secrets;
@@ -76,6 +77,10 @@ impl Limits {
 }
 
 impl Node {
+    pub(crate) fn calendar(&self) -> Calendar {
+        Calendar(self.deployment.slots)
+    }
+
     /// This operator's number; `None` while its key is not registered, or after it was ejected.
     pub(crate) fn number(&self) -> Option<u32> {
         let state = self.state.borrow();
@@ -110,9 +115,9 @@ impl Node {
     }
 
     /// Number of operators whose turn comes before this node's; all of them if it is none.
-    pub(crate) fn operators_before(&self, era: u32) -> u64 {
+    pub(crate) fn operators_before(&self, era: u32) -> u32 {
         let own = self.number();
-        self.turns_in(era).into_iter().take_while(|other| Some(*other) != own).count() as u64
+        self.turns_in(era).into_iter().take_while(|other| Some(*other) != own).count() as u32
     }
 
     /// Waits until a slot's report is on the chain.

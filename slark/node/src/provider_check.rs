@@ -9,13 +9,15 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use alloy::primitives::{B256, Bytes, Signature};
-use iono_challenge::{Receipt, SPEED_RULES, SlotTimes, Step, Target, heartbeat_nonce, heartbeat_times};
+use iono_challenge::{Receipt, SPEED_RULES, Step, Target, heartbeat_nonce, heartbeat_times};
 use iono_identity::Pin;
 use iono_lease_api::{Client, ClientError, Heartbeat, HeartbeatRequest};
 use iono_primitives::ProviderId;
-use iono_slots::{now, sleep, sleep_until};
+use iono_slots::sleep;
+use iono_time::Timestamp;
 use tokio::sync::Mutex;
 
+use crate::calendar::{SlotTimes, now, sleep_until, whole_seconds};
 use crate::node::Node;
 use crate::observation::Observation;
 use crate::slot::ActiveSlot;
@@ -24,8 +26,9 @@ use crate::slot::ActiveSlot;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Attempts of each heartbeat.
 const HEARTBEAT_ATTEMPTS: usize = 3;
-/// The shortest and the longest wait before another attempt.
-const RETRY_DELAY: (u64, u64) = (1, 10);
+/// The shortest wait before another attempt, which otherwise comes after the 120th part of a slot.
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
 
 /// The operator's secrets of one slot.
 #[derive(Clone, Copy)]
@@ -69,8 +72,9 @@ impl ProviderCheck {
         seen: Option<Observation>,
     ) -> Self {
         let seen = seen.unwrap_or_else(|| Observation { seed: slot.plan.seed, ..Observation::default() });
-        let known = if slot.plan.rules < SPEED_RULES { 0 } else { now() };
-        let (times, seat) = (node.deployment.slots.times_from_seed(slot.plan.slot, known), OnceLock::new());
+        let seed_known_at = if slot.plan.rules < SPEED_RULES { Timestamp::EPOCH } else { now() };
+        let times = node.calendar().times_from_seed(slot.plan.slot, seed_known_at);
+        let seat = OnceLock::new();
         Self { node, slot, operator, secrets, provider, target, times, seat, seen: Mutex::new(seen) }
     }
 
@@ -124,9 +128,8 @@ impl ProviderCheck {
 
     /// Waits before a failed request is repeated.
     pub(crate) async fn wait_before_retry(&self) {
-        let (shortest, longest) = RETRY_DELAY;
-        sleep(Duration::from_secs((self.node.deployment.slots.length() / 120).clamp(shortest, longest)))
-            .await;
+        let delay = whole_seconds(self.node.calendar().slot_length() / 120);
+        sleep(delay.clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY)).await;
     }
 
     /// The provider's receipt for this operator, if its hot key has signed it.
@@ -143,11 +146,12 @@ impl ProviderCheck {
     pub(crate) async fn send_heartbeats(&self) {
         let slots = &self.node.deployment.slots;
         let times = heartbeat_times(slots, self.slot.plan.slot, self.secrets.questions, self.provider);
-        let length = slots.length();
-        for (third, time) in (0..).zip(times) {
+        let calendar = self.node.calendar();
+        for (third, time) in (0..).zip(times.map(Timestamp::from_secs)) {
             // After a restart a heartbeat may be sent late, but not for a third of the slot in which this daemon did
             // not run.
-            let end = slots.start(self.slot.plan.slot) + length * (u64::from(third) + 1) / 3;
+            let end =
+                calendar.start(self.slot.plan.slot) + calendar.slot_length() * (u32::from(third) + 1) / 3;
             if now() < end.max(time + self.slot.times.turn) {
                 sleep_until(time).await;
                 self.send_heartbeat(third).await;
@@ -181,8 +185,9 @@ impl ProviderCheck {
 
     /// Sends the secret on which the provider's puzzle depends, until it is taken or too late.
     pub(crate) async fn send_secret(&self) {
-        let has_time = self.slot.plan.rules >= SPEED_RULES;
-        while now() < if has_time { self.times.answers_at } else { self.times.secrets_until } {
+        let has_rules_3 = self.slot.plan.rules >= SPEED_RULES;
+        let deadline = if has_rules_3 { self.times.answers_at } else { self.times.secrets_until };
+        while now() < deadline {
             let sent = async {
                 let client = self.client()?;
                 self.request(client.put_secret(self.slot.plan.slot, self.operator, self.secrets.puzzle)).await
@@ -200,7 +205,7 @@ impl ProviderCheck {
                 }
             }
             if now() < self.times.secrets_until {
-                tokio::time::sleep(Duration::from_secs(RETRY_DELAY.0)).await;
+                tokio::time::sleep(MIN_RETRY_DELAY).await;
             } else {
                 self.wait_before_retry().await;
             }

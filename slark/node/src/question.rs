@@ -15,15 +15,16 @@ use alloy::primitives::{B256, keccak256};
 use iono_challenge::{SPEED_RULES, Task, Vote, nonces, puzzle_seed};
 use iono_lease_api::{ChallengeState, ChallengeStatus, Client, ClientError, LEASE_FIRST, SignedAnswer};
 use iono_puzzle::{Commitment, Puzzle, QUESTIONS, VERSION};
-use iono_slots::{now, sleep_until};
 use iono_telemetry::fail_point;
+use iono_time::Timestamp;
 
+use crate::calendar::{now, sleep_until};
 use crate::judgement::{Attempt, Judgement, TimedAnswer, has_room, is_right_secret, judge};
 use crate::provider_check::ProviderCheck;
 use crate::round::RoundQuestion;
 
-/// Seconds before the question at which the connection is opened and measured.
-const WARM_UP: u64 = 2;
+/// How long before the question the connection is opened and measured.
+const WARM_UP: Duration = Duration::from_secs(2);
 /// Small requests that are timed.
 const MEASURED_REQUESTS: usize = 3;
 /// The timeout of the answer to a question, on which the provider works for some seconds.
@@ -52,7 +53,7 @@ impl<'a> Question<'a> {
         if now() >= deadline || check.seen().await.judgement.is_some() {
             return None;
         }
-        sleep_until(check.times.answers_at.saturating_sub(WARM_UP)).await;
+        sleep_until(check.times.answers_at - WARM_UP).await;
         fail_point("slark.before_question");
         // This is the last lack that an answer has shown. It counts unless a later attempt decides otherwise, so that a
         // provider cannot turn it into a harmless result by answering no more.
@@ -114,11 +115,10 @@ impl<'a> Question<'a> {
         }
     }
 
-    /// Until when the provider is asked, in unix seconds. Providers without a speed remove their container after two
-    /// turns.
-    fn deadline(&self) -> u64 {
+    /// Until when the provider is asked. Providers without a speed remove their container after two turns.
+    fn deadline(&self) -> Timestamp {
         let times = self.check.times;
-        if self.check.target.terms.is_some() { times.last_question() } else { times.answers_at + times.turn }
+        if self.check.target.terms.is_some() { times.last_question } else { times.answers_at + times.turn }
     }
 
     fn has_rules_3(&self) -> bool {

@@ -10,10 +10,10 @@ use anyhow::{Context as _, Result};
 use iono_bindings::{IChallengeManager, Quorum};
 use iono_chain::SendError;
 use iono_challenge::{Ballot, BallotList};
-use iono_slots::now;
 use iono_telemetry::fail_point;
 use tokio::task::JoinHandle;
 
+use crate::calendar::now;
 use crate::node::{Node, PROPOSAL_TIMEOUT};
 use crate::peer_request::PeerRequest;
 use crate::proposal::Proposal;

@@ -9,11 +9,11 @@ use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::ILeaseBook;
 use iono_primitives::LeaseId;
-use iono_slots::now;
 use iono_tasks::Periodic;
 use iono_telemetry::fail_point;
 use tokio_util::sync::CancellationToken;
 
+use crate::calendar::now;
 use crate::node::Node;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -33,12 +33,12 @@ pub(crate) async fn run(node: Arc<Node>, token: CancellationToken) {
 
 async fn settle_due(node: &Node) -> Result<()> {
     let Some(operator) = node.current_number().await else { return Ok(()) };
-    let slots = &node.deployment.slots;
-    let turns = node.turns_in(slots.era(slots.at(now())));
+    let calendar = node.calendar();
+    let turns = node.turns_in(calendar.era_at(now()));
     let Some(place) = turns.iter().position(|other| *other == operator) else { return Ok(()) };
     // Each operator waits a turn longer than the one before it.
-    let delay = node.deployment.holdback + place as u64 * slots.times(slots.at(now())).turn;
-    let leases = node.state.borrow().ledger.leases_to_settle(now().saturating_sub(delay));
+    let delay = node.deployment.holdback + calendar.turn_length() * place as u32;
+    let leases = node.state.borrow().ledger.leases_to_settle(now() - delay);
     for batch in leases.chunks(MAX_LEASES) {
         settle(node, batch).await?;
     }
@@ -46,7 +46,7 @@ async fn settle_due(node: &Node) -> Result<()> {
 }
 
 async fn settle(node: &Node, leases: &[LeaseId]) -> Result<()> {
-    let ids = leases.iter().map(|lease| U256::from(lease.0)).collect();
+    let ids = leases.iter().map(|lease| U256::from(*lease)).collect();
     let call = ILeaseBook::settleManyCall { leases: ids }.abi_encode();
     fail_point("slark.before_settle");
     let key = format!("settle:{}:{}", leases.first().map_or(0, |lease| lease.0), leases.len());

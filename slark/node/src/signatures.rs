@@ -12,6 +12,7 @@ use iono_daemon::peers::{PeerResponse, is_temporary};
 use iono_quorum::{OperatorSet, SharePool};
 use iono_tasks::Backoff;
 
+use crate::calendar::{SECOND, whole_seconds};
 use crate::node::Node;
 use crate::proposal::ReportShare;
 
@@ -25,8 +26,8 @@ pub(crate) struct SignatureRequest {
     pub(crate) body: Bytes,
     /// The digest that the operators have to sign.
     pub(crate) digest: B256,
-    /// Seconds of a turn.
-    pub(crate) turn: u64,
+    /// The length of a turn.
+    pub(crate) turn: Duration,
 }
 
 /// Collects signatures until all have answered, or a while after there is a quorum.
@@ -44,13 +45,13 @@ pub(crate) async fn collect(
     collect_with(node, set, own, request.digest, request.turn, send).await
 }
 
-/// [`collect`] with a function that sends the request to an operator. `turn` is in seconds.
+/// [`collect`] with a function that sends the request to an operator.
 pub(crate) async fn collect_with<F: Future<Output = Result<PeerResponse>>>(
     node: &Node,
     set: &OperatorSet,
     own: Option<(u32, Signature)>,
     digest: B256,
-    turn: u64,
+    turn: Duration,
     send: impl Fn(u32) -> F,
 ) -> Result<Quorum> {
     let members: Vec<u32> = set.members.iter().map(|member| member.operator).collect();
@@ -74,7 +75,7 @@ pub(crate) async fn collect_with<F: Future<Output = Result<PeerResponse>>>(
         }
     };
     // An error means that some are too slow.
-    let _ = tokio::time::timeout(Duration::from_secs((turn / 10).max(1)), rest).await;
+    let _ = tokio::time::timeout(whole_seconds(turn / 10).max(SECOND), rest).await;
     pool.check_quorum();
     Ok(pool.quorum()?)
 }

@@ -3,15 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use anyhow::{Context as _, Result, ensure};
-use iono_challenge::{Ballot, Domain, MAX_ENTRY_BYTES, Network, SlotPlan, SlotTimes, Slots};
+use iono_challenge::{Ballot, Domain, MAX_ENTRY_BYTES, Network, SlotPlan};
 use iono_quorum::{OperatorSet, aggregators};
+use iono_time::Timestamp;
 use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
+use crate::calendar::{Calendar, SECOND, SlotTimes};
 use crate::handler_error::HandlerError;
 
 /// JSON of a ballot without its entries, and of an entry.
@@ -69,7 +72,7 @@ pub(crate) struct SlotStatus {
     slot: u64,
     seed: B256,
     era: u32,
-    end: u64,
+    end: Timestamp,
     /// Number of providers that are checked, and of those that have to solve a puzzle.
     providers: usize,
     challenged: usize,
@@ -82,7 +85,7 @@ pub(crate) struct SlotStatus {
 impl ActiveSlot {
     /// Sets up the state of a slot; `None` when the slot's era has no operators, or no provider is active.
     pub(crate) fn new(
-        slots: &Slots,
+        calendar: Calendar,
         first_block: u64,
         plan: SlotPlan,
         network: Network,
@@ -104,7 +107,7 @@ impl ActiveSlot {
             duties,
             uses: Mutex::default(),
             first_block,
-            times: slots.times(plan.slot),
+            times: calendar.times(plan.slot),
             turns: aggregators(&set, plan.seed),
             set,
             plan,
@@ -116,9 +119,10 @@ impl ActiveSlot {
         })
     }
 
-    /// Number of the turn at a unix time, from 0; `None` before the end of the slot.
-    pub(crate) fn turn_at(&self, time: u64) -> Option<u64> {
-        Some(time.checked_sub(self.times.end)? / self.times.turn)
+    /// Number of the turn at this time, from 0; `None` before the end of the slot.
+    pub(crate) fn turn_at(&self, time: Timestamp) -> Option<u64> {
+        let since_end = time.checked_duration_since(self.times.end)?;
+        Some(since_end.as_secs() / self.times.turn.as_secs())
     }
 
     /// Whether all operators run a release that signs its requests and knows compact ballots.
@@ -141,14 +145,16 @@ impl ActiveSlot {
 
     /// The turns that another operator may take for the present one, since clocks differ a little; `None` while the
     /// slot lasts.
-    pub(crate) fn present_turns(&self, now: u64) -> Option<RangeInclusive<u64>> {
-        let tolerance = self.times.turn / 4 + 1;
-        Some(self.turn_at(now.saturating_sub(tolerance)).unwrap_or(0)..=self.turn_at(now + tolerance)?)
+    pub(crate) fn present_turns(&self, now: Timestamp) -> Option<RangeInclusive<u64>> {
+        let tolerance = self.times.turn / 4 + SECOND;
+        let first = self.turn_at(now - tolerance).unwrap_or(0);
+        let last = self.turn_at(now + tolerance)?;
+        Some(first..=last)
     }
 
-    /// End of a turn in unix seconds.
-    pub(crate) fn end_of(&self, turn: u64) -> u64 {
-        self.times.end + (turn + 1) * self.times.turn
+    /// When a turn ends.
+    pub(crate) fn end_of(&self, turn: u64) -> Timestamp {
+        self.times.end + Duration::from_secs((turn + 1) * self.times.turn.as_secs())
     }
 
     /// The operator that may submit the report in a turn.
@@ -222,7 +228,7 @@ impl ActiveSlot {
             + self.set.members.iter().map(|member| self.ballot_bytes(member.operator)).sum::<usize>()
     }
 
-    pub(crate) fn status(&self, now: u64) -> SlotStatus {
+    pub(crate) fn status(&self, now: Timestamp) -> SlotStatus {
         SlotStatus {
             slot: self.plan.slot,
             seed: self.plan.seed,

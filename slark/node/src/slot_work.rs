@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use iono_challenge::{Ballot, LATEST_RULES};
-use iono_slots::{now, sleep_until};
 use iono_telemetry::fail_point;
 use tokio::task::JoinSet;
 
 use crate::ballot::{own_ballot, send_ballot};
+use crate::calendar::{now, sleep_until};
 use crate::node::Node;
 use crate::observation::load_observations;
 use crate::provider_check::{ProviderCheck, SlotSecrets};
@@ -89,7 +89,7 @@ async fn check(check: ProviderCheck) {
 
 /// Sends the ballot to the submitter of each turn, and makes the report in its own turns, for as long as a slot lasts.
 async fn take_turns(node: &Node, slot: &Arc<ActiveSlot>, operator: u32, ballot: Option<&Ballot>) {
-    let last = slot.times.end + node.deployment.slots.length();
+    let last = slot.times.end + node.calendar().slot_length();
     while now() < last {
         let Some(turn) = slot.turn_at(now()) else { return };
         let work = async {

@@ -11,10 +11,12 @@ use iono_challenge::Outcome;
 use iono_daemon::settings::Settings as _;
 use iono_identity::{bls_keystore, keystore};
 use iono_primitives::money::format_decimal;
-use iono_slots::{Deployment, first_block_since, now, read_seed};
+use iono_slots::{Deployment, first_block_since, read_seed};
 use iono_telemetry::Health;
+use iono_time::Timestamp;
 use serde::Serialize;
 
+use crate::calendar::{Calendar, now};
 use crate::chain_state::{ChainState, History, Reported};
 use crate::config::Config;
 use crate::secrets::Secrets;
@@ -58,7 +60,7 @@ struct OperatorStatus {
 struct PresentSlot {
     number: u64,
     era: u32,
-    end: u64,
+    end: Timestamp,
     /// Providers that this operator checks, and those of them that are challenged; `None` before the slot's seed is
     /// known.
     providers: Option<usize>,
@@ -97,7 +99,8 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
     let key = bls_keystore::public_key(&config.operator.key)?;
     let number = state.network.operators.operator_of(&key);
 
-    let present = deployment.slots.at(now());
+    let calendar = Calendar(deployment.slots);
+    let present = calendar.slot_at(now());
     let (start, lowest) = (deployment.slots.start(present), deployment.book.start_block);
     let first = match cursor {
         Some(cursor) => first_block_since(provider, start, lowest, cursor).await?,
@@ -106,7 +109,7 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
     let mut slot = PresentSlot {
         number: present,
         era: deployment.slots.era(present),
-        end: deployment.slots.times(present).end,
+        end: calendar.times(present).end,
         providers: None,
         challenged: None,
     };

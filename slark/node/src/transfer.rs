@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use alloy::primitives::{B256, keccak256};
 use iono_lease_api::{Client, Direction, MAX_SEAT_TRANSFER, SpeedTest};
-use iono_slots::sleep_until;
+use iono_time::Timestamp;
 
+use crate::calendar::sleep_until;
 use crate::provider_check::ProviderCheck;
 
-/// Longest window of one operator at a provider in seconds. Each direction takes two fifths of it.
-const WINDOW: u64 = 20;
+/// Longest window of one operator at a provider. Each direction takes two fifths of it.
+const WINDOW: Duration = Duration::from_secs(20);
 /// Bytes in each direction that all operators together transfer with a provider in a slot.
 const PROVIDER_BYTES: u64 = 5 * MAX_SEAT_TRANSFER;
 
@@ -24,14 +25,14 @@ pub(crate) async fn measure(check: &ProviderCheck, client: &Client) {
     let drawn = keccak256([slot.plan.seed.as_slice(), &provider.0.to_be_bytes()].concat());
     let first = u64::from(u16::from_be_bytes([drawn[0], drawn[1]]));
     // After the questions, and before the ballots.
-    let between = times.answers_at + times.turn..times.end.saturating_sub(times.turn);
+    let between = times.answers_at + times.turn..times.end - times.turn;
     let window = window(between, members.len() as u64, first + place);
     sleep_until(window.start).await;
 
     let _permit = node.limits.transfers.acquire().await;
     let share = node.limits.transfer_bytes / 2 / slot.duties(*operator).challenged.max(1) as u64;
     let bytes = share.min(PROVIDER_BYTES / members.len() as u64);
-    let time = Duration::from_secs(window.end - window.start) * 2 / 5;
+    let time = window.end.saturating_duration_since(window.start) * 2 / 5;
     for direction in [Direction::Upload, Direction::Download] {
         let test = SpeedTest { slot: slot.plan.slot, operator: *operator, direction, time, bytes };
         match client.measure(test, B256::from(rand::random::<[u8; 32]>())).await {
@@ -51,11 +52,12 @@ pub(crate) async fn measure(check: &ProviderCheck, client: &Client) {
 }
 
 /// Divides a time into windows for at least `operators`, and returns one of them by its number.
-fn window(between: Range<u64>, operators: u64, number: u64) -> Range<u64> {
-    let seconds = between.end.saturating_sub(between.start);
-    let length = (seconds / operators).clamp(1, WINDOW);
-    let start = between.start + number % (seconds / length).max(1) * length;
-    start..start + length
+fn window(between: Range<Timestamp>, operators: u64, number: u64) -> Range<Timestamp> {
+    let total_secs = between.end.saturating_duration_since(between.start).as_secs();
+    let window_secs = (total_secs / operators).clamp(1, WINDOW.as_secs());
+    let window_count = (total_secs / window_secs).max(1);
+    let start = between.start + Duration::from_secs(number % window_count * window_secs);
+    start..start + Duration::from_secs(window_secs)
 }
 
 #[cfg(test)]
@@ -64,14 +66,17 @@ mod tests {
 
     #[test]
     fn the_operators_at_a_provider_have_separate_windows() {
-        for (between, operators, length) in [(900..3_300, 61, 20), (25..55, 5, 6), (25..55, 21, 1)] {
+        let at = Timestamp::from_secs;
+        for (between, operators, length) in
+            [(at(900)..at(3_300), 61, 20), (at(25)..at(55), 5, 6), (at(25)..at(55), 21, 1)]
+        {
             let mut windows: Vec<_> =
                 (0..operators).map(|place| window(between.clone(), operators, 238 + place)).collect();
             windows.sort_by_key(|window| window.start);
-            assert!(windows.iter().all(|window| window.end - window.start == length));
+            assert!(windows.iter().all(|window| window.end == window.start + Duration::from_secs(length)));
             assert!(windows.is_sorted_by(|window, next| window.end <= next.start), "{windows:?}");
             assert!(windows[0].start >= between.start && windows[windows.len() - 1].end <= between.end);
         }
-        assert_eq!(window(10..10, 5, 3), 10..11);
+        assert_eq!(window(at(10)..at(10), 5, 3), at(10)..at(11));
     }
 }

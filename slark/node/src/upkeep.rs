@@ -11,15 +11,16 @@ use alloy::sol_types::SolCall;
 use anyhow::Result;
 use iono_bindings::{IArbiter, IChallengeManager, IFunctionJudge, ISlarkRegistry};
 use iono_challenge::{ProviderResult, keep_alive_digest};
-use iono_slots::now;
 use iono_tasks::Periodic;
+use iono_time::Timestamp;
 use tokio_util::sync::CancellationToken;
 
+use crate::calendar::now;
 use crate::node::Node;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Turns after which a transaction that failed is tried again.
-const RETRY_TURNS: u64 = 2;
+const RETRY_TURNS: u32 = 2;
 /// Releases that are looked at, the oldest first.
 const MAX_RELEASES: usize = 64;
 
@@ -46,10 +47,10 @@ pub(crate) struct Upkeep {
     node: Arc<Node>,
     /// Whether this node releases seized stake.
     is_keeper: bool,
-    /// Seconds for which the arbiter holds seized stake, once they are read.
-    window: Option<u64>,
-    /// Unix seconds from which this operator sends each job.
-    send_from: BTreeMap<String, u64>,
+    /// How long the arbiter holds seized stake, once that is read.
+    window: Option<Duration>,
+    /// The time from which this operator sends each job.
+    send_from: BTreeMap<String, Timestamp>,
 }
 
 impl Upkeep {
@@ -81,20 +82,21 @@ impl Upkeep {
 
     async fn send_due(&mut self) -> Result<()> {
         let node = self.node.clone();
-        let (slots, time) = (&node.deployment.slots, node.state.borrow().time);
+        let time = node.state.borrow().time;
         if !node.state.borrow().is_current {
             return Ok(());
         }
-        let (era, turn) = (slots.era(slots.at(time)), slots.times(slots.at(time)).turn);
+        let era = node.calendar().era_at(time);
+        let turn = node.calendar().turn_length();
         let mut jobs = self.continuations();
         jobs.extend(self.keep_alive(era).into_iter().chain(self.lapse(era)));
         jobs.extend(self.releases(time).await?);
         self.send_from.retain(|name, _| jobs.iter().any(|job| job.name == *name));
         for job in jobs {
-            let from = self
-                .send_from
-                .entry(job.name.clone())
-                .or_insert_with(|| now() + if job.is_shared { turn * node.operators_before(era) } else { 0 });
+            let from = self.send_from.entry(job.name.clone()).or_insert_with(|| {
+                let turns_before = if job.is_shared { node.operators_before(era) } else { 0 };
+                now() + turn * turns_before
+            });
             if now() < *from {
                 continue;
             }
@@ -146,14 +148,17 @@ impl Upkeep {
         Some(Job::shared(format!("lapse:{operator}:{era}"), self.node.deployment.registry, &call))
     }
 
-    async fn releases(&mut self, time: u64) -> Result<Vec<Job>> {
+    async fn releases(&mut self, time: Timestamp) -> Result<Vec<Job>> {
         let book = &self.node.deployment.book;
         let Some((arbiter, penalties)) = book.arbiter.zip(book.penalties).filter(|_| self.is_keeper) else {
             return Ok(Vec::new());
         };
         let window = match self.window {
             Some(window) => window,
-            None => IArbiter::new(arbiter, &self.node.provider).window().call().await?.saturating_to(),
+            None => {
+                let seconds = IArbiter::new(arbiter, &self.node.provider).window().call().await?;
+                Duration::from_secs(seconds.saturating_to())
+            }
         };
         self.window = Some(window);
         let seizures = &self.node.state.borrow().ledger.seizures;

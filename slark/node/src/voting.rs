@@ -16,10 +16,10 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use iono_challenge::{Ballot, BallotList};
-use iono_slots::now;
 use serde_json::json;
 
 use crate::admission::{Caller, read_unsigned};
+use crate::calendar::now;
 use crate::fetch::{fetch_ballots, find_omitted};
 use crate::handler_error::{HandlerError, parse};
 use crate::node::Node;

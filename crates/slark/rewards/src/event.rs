@@ -1,6 +1,6 @@
 //! Decodes the logs from which the ledger is derived.
 
-use alloy::primitives::{Address, B256, Log};
+use alloy::primitives::{Address, B256, Log, U256};
 use alloy::sol_types::{self, SolEventInterface};
 use iono_bindings::AddressBook;
 use iono_bindings::IArbiter::IArbiterEvents;
@@ -16,6 +16,7 @@ use iono_bindings::IProviderRegistry::IProviderRegistryEvents;
 use iono_bindings::IRewardRules::IRewardRulesEvents;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents;
 use iono_bindings::IStakeRewards::IStakeRewardsEvents;
+use iono_time::Timestamp;
 
 /// A log has the signature of a known event, but not its fields. Records without that event would be wrong.
 #[derive(Debug, thiserror::Error)]
@@ -75,4 +76,9 @@ fn decode<E: SolEventInterface>(log: &Log) -> Result<Option<E>, UndecodableEvent
         Err(sol_types::Error::InvalidLog { .. }) => Ok(None),
         Err(cause) => Err(UndecodableEvent { contract: log.address, signature, cause: cause.into() }),
     }
+}
+
+/// A time that an event states in unix seconds.
+pub(crate) fn time_of(unix_seconds: U256) -> Timestamp {
+    Timestamp::from_secs(unix_seconds.saturating_to())
 }

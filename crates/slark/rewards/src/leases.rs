@@ -13,13 +13,16 @@ use iono_bindings::ILeaseBook::ILeaseBookEvents as Event;
 use iono_bindings::LeaseWords;
 use iono_bindings::enums::close_reason;
 use iono_challenge::Slots;
-use iono_primitives::LeaseId;
+use iono_primitives::{LeaseId, ProviderId, TokenId};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
+
+use crate::event::time_of;
 
 /// Limit of an amount, far above all SPON, so that sums cannot overflow.
 const MAX_AMOUNT: u128 = 1 << 96;
 /// Id of SPON among the payment tokens.
-const SPON_ID: u16 = 0;
+const SPON_ID: TokenId = TokenId(0);
 
 /// What a provider's leases did since the last report.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -33,7 +36,7 @@ pub(crate) struct Activity {
 /// A lease's part of a slot.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Running {
-    pub(crate) lease: u64,
+    pub(crate) lease: LeaseId,
     pub(crate) seconds: u32,
     pub(crate) price: u128,
     pub(crate) on_light_node: bool,
@@ -43,18 +46,35 @@ pub(crate) struct Running {
 struct Lease {
     words: LeaseWords,
     /// When the lease started; `None` until it is confirmed.
-    start: Option<u64>,
+    start: Option<Timestamp>,
     /// Since when it is paused. That time cannot be settled.
-    paused: Option<u64>,
+    paused: Option<Timestamp>,
     is_closed: bool,
     /// Ends of the slots in which its provider was down and that are not settled.
-    down: BTreeSet<u64>,
+    down: BTreeSet<Timestamp>,
 }
 
 impl Lease {
+    fn end(&self) -> Timestamp {
+        Timestamp::from_secs(self.words.end)
+    }
+
+    /// The time up to which the lease is settled.
+    fn settled_to(&self) -> Timestamp {
+        Timestamp::from_secs(self.words.settled_to)
+    }
+
+    fn provider(&self) -> ProviderId {
+        ProviderId(self.words.provider)
+    }
+
+    fn token(&self) -> TokenId {
+        TokenId(self.words.token)
+    }
+
     /// Whether a part of a slot of downtime that ended before `time` can be settled.
-    fn is_due(&self, time: u64) -> bool {
-        let is_billed = self.words.settled_to < self.words.end.min(self.paused.unwrap_or(u64::MAX));
+    fn is_due(&self, time: Timestamp) -> bool {
+        let is_billed = self.settled_to() < self.end().min(self.paused.unwrap_or(Timestamp::MAX));
         self.start.is_some() && is_billed && self.down.first().is_some_and(|end| *end <= time)
     }
 }
@@ -62,18 +82,18 @@ impl Lease {
 /// All leases that can still pay something.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Leases {
-    leases: BTreeMap<u64, Lease>,
+    leases: BTreeMap<LeaseId, Lease>,
     prices: Prices,
-    activity: BTreeMap<u32, Activity>,
+    activity: BTreeMap<ProviderId, Activity>,
 }
 
 /// Prices of the payment tokens by id.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-struct Prices(BTreeMap<u16, U256>);
+struct Prices(BTreeMap<TokenId, U256>);
 
 impl Prices {
     /// Value of an amount in 1e-18 whole tokens.
-    fn in_spon(&self, token: u16, amount: U256) -> u128 {
+    fn in_spon(&self, token: TokenId, amount: U256) -> u128 {
         let price = |token| self.0.get(&token).copied().unwrap_or_default();
         let value = amount.saturating_mul(price(token)).checked_div(price(SPON_ID));
         value.unwrap_or_default().saturating_to::<u128>().min(MAX_AMOUNT)
@@ -81,7 +101,7 @@ impl Prices {
 }
 
 impl Leases {
-    pub(crate) fn set_price(&mut self, token: u16, price: U256) {
+    pub(crate) fn set_price(&mut self, token: TokenId, price: U256) {
         self.prices.0.insert(token, price);
     }
 
@@ -91,20 +111,21 @@ impl Leases {
             Event::LeaseCreated(e) => self.open(e.lease, [e.word0, e.word1]),
             Event::LeaseReopened(e) => self.open(e.lease, [e.word0, e.word1]),
             Event::LeaseConfirmed(e) => {
-                let (lease, start) = (self.get(e.lease)?, e.start.saturating_to());
-                (lease.start, lease.words.settled_to, lease.words.end) =
-                    (Some(start), start, e.end.saturating_to());
+                let lease = self.get(e.lease)?;
+                lease.start = Some(time_of(e.start));
+                lease.words.settled_to = e.start.saturating_to();
+                lease.words.end = e.end.saturating_to();
             }
             Event::LeaseExtended(e) => self.get(e.lease)?.words.end = e.end.saturating_to(),
             Event::LeaseUpdated(e) => self.get(e.lease)?.words.rate = e.rate.saturating_to(),
-            Event::LeasePaused(e) => self.get(e.lease)?.paused = Some(e.since.saturating_to()),
+            Event::LeasePaused(e) => self.get(e.lease)?.paused = Some(time_of(e.since)),
             Event::LeaseResumed(e) => self.get(e.lease)?.paused = None,
             Event::LeaseSettled(e) => {
                 let lease = self.get(e.lease)?;
                 lease.words.settled_to = e.settledTo.saturating_to();
-                lease.down.retain(|end| *end > lease.words.settled_to);
-                let LeaseWords { provider, token, decimals, .. } = lease.words;
-                let unit = U256::from(10_u64.pow(18_u32.saturating_sub(decimals.into())));
+                lease.down.retain(|end| *end > time_of(e.settledTo));
+                let (provider, token) = (lease.provider(), lease.token());
+                let unit = U256::from(10_u64.pow(18_u32.saturating_sub(lease.words.decimals.into())));
                 self.activity.entry(provider).or_default().fees +=
                     self.prices.in_spon(token, e.fee.saturating_mul(unit));
             }
@@ -112,7 +133,7 @@ impl Leases {
                 let lease = self.get(e.lease)?;
                 (lease.words.end, lease.is_closed) = (e.end.saturating_to(), true);
                 let has_run = lease.start.is_some();
-                let activity = self.activity.entry(e.provider.saturating_to()).or_default();
+                let activity = self.activity.entry(ProviderId(e.provider.saturating_to())).or_default();
                 match e.reason {
                     close_reason::EXPIRED | close_reason::TENANT_CLOSED if has_run => activity.completed += 1,
                     close_reason::PROVIDER_CLOSED
@@ -122,7 +143,8 @@ impl Leases {
                 }
             }
             Event::DowntimeRecorded(e) => {
-                let end = slots.start(e.hour.saturating_to::<u64>().saturating_add(1));
+                let next_slot = e.hour.saturating_to::<u64>().saturating_add(1);
+                let end = Timestamp::from_secs(slots.start(next_slot));
                 let down: BTreeSet<u32> = e.providers.iter().map(U256::saturating_to).collect();
                 for lease in self.leases.values_mut().filter(|lease| down.contains(&lease.words.provider)) {
                     lease.down.insert(end);
@@ -134,24 +156,27 @@ impl Leases {
     }
 
     /// Leases with downtime of slots that ended before `time`, sorted.
-    pub(crate) fn to_settle(&self, time: u64) -> Vec<LeaseId> {
-        self.leases.iter().filter(|(_, lease)| lease.is_due(time)).map(|(id, _)| LeaseId(*id)).collect()
+    pub(crate) fn to_settle(&self, time: Timestamp) -> Vec<LeaseId> {
+        self.leases.iter().filter(|(_, lease)| lease.is_due(time)).map(|(id, _)| *id).collect()
     }
 
-    /// Ends the slot of these unix seconds; returns the activity by provider.
-    pub(crate) fn end_slot(&mut self, slot: &Range<u64>) -> BTreeMap<u32, Activity> {
+    /// Ends the slot that lasts for this time; returns the activity by provider.
+    pub(crate) fn end_slot(&mut self, slot: &Range<Timestamp>) -> BTreeMap<ProviderId, Activity> {
         let mut activity = std::mem::take(&mut self.activity);
-        self.leases.retain(|id, Lease { words, start, paused, is_closed, .. }| {
-            let Some(start) = *start else { return !*is_closed };
-            let seconds = slot.end.min(paused.unwrap_or(words.end)).saturating_sub(slot.start.max(start));
+        self.leases.retain(|id, lease| {
+            let Some(start) = lease.start else { return !lease.is_closed };
+            let runs_from = slot.start.max(start);
+            let runs_until = slot.end.min(lease.paused.unwrap_or(lease.end()));
+            let seconds = runs_until.saturating_duration_since(runs_from).as_secs();
             if seconds != 0 {
-                let price = self.prices.in_spon(words.token, U256::from(words.rate) * U256::from(seconds));
-                let running =
-                    Running { lease: *id, seconds: seconds as u32, price, on_light_node: words.fizz != 0 };
-                activity.entry(words.provider).or_default().running.push(running);
+                let price =
+                    self.prices.in_spon(lease.token(), U256::from(lease.words.rate) * U256::from(seconds));
+                let on_light_node = lease.words.fizz != 0;
+                let running = Running { lease: *id, seconds: seconds as u32, price, on_light_node };
+                activity.entry(lease.provider()).or_default().running.push(running);
             }
             // A closed lease is kept while it may still pay fees, or has run beyond this slot.
-            !*is_closed || words.settled_to.min(slot.end) < words.end
+            !lease.is_closed || lease.settled_to().min(slot.end) < lease.end()
         });
         activity
     }
@@ -164,11 +189,11 @@ impl Leases {
             is_closed: false,
             down: BTreeSet::new(),
         };
-        self.leases.insert(lease.saturating_to(), opened);
+        self.leases.insert(LeaseId(lease.saturating_to()), opened);
     }
 
     fn get(&mut self, lease: U256) -> Option<&mut Lease> {
-        self.leases.get_mut(&lease.saturating_to())
+        self.leases.get_mut(&LeaseId(lease.saturating_to()))
     }
 }
 
@@ -178,6 +203,10 @@ mod tests {
     use iono_bindings::ILeaseBook as I;
 
     use super::*;
+
+    fn at(unix_seconds: u64) -> Timestamp {
+        Timestamp::from_secs(unix_seconds)
+    }
 
     fn apply(leases: &mut Leases, event: &impl SolEvent) {
         let slots = Slots::new(86_400, 3_600).unwrap();
@@ -222,19 +251,19 @@ mod tests {
     #[test]
     fn leases_of_a_provider_that_was_down_are_settled_once() {
         let mut leases = leases();
-        assert!(leases.to_settle(u64::MAX).is_empty());
+        assert!(leases.to_settle(Timestamp::MAX).is_empty());
         down(&mut leases, 1);
-        assert!(leases.to_settle(7_199).is_empty());
-        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        assert!(leases.to_settle(at(7_199)).is_empty());
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(1), LeaseId(2)]);
         settled(&mut leases, 1, 7_100);
-        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)], "a part of the slot is left");
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(1), LeaseId(2)], "a part of the slot is left");
         settled(&mut leases, 1, 7_200);
-        assert_eq!(leases.to_settle(7_200), [LeaseId(2)]);
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(2)]);
         down(&mut leases, 3);
-        assert_eq!(leases.to_settle(7_200), [LeaseId(2)], "although the provider is still down");
-        assert_eq!(leases.to_settle(14_400), [LeaseId(1), LeaseId(2)]);
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(2)], "although the provider is still down");
+        assert_eq!(leases.to_settle(at(14_400)), [LeaseId(1), LeaseId(2)]);
         settled(&mut leases, 2, 14_400);
-        assert_eq!(leases.to_settle(14_400), [LeaseId(1)], "both slots of lease 2 are settled together");
+        assert_eq!(leases.to_settle(at(14_400)), [LeaseId(1)], "both slots of lease 2 are settled together");
     }
 
     #[test]
@@ -242,15 +271,15 @@ mod tests {
         let mut leases = leases();
         down(&mut leases, 1);
         apply(&mut leases, &I::LeasePaused { lease: U256::ONE, since: U256::from(5_000) });
-        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(1), LeaseId(2)]);
         settled(&mut leases, 1, 5_000);
-        assert_eq!(leases.to_settle(7_200), [LeaseId(2)], "the rest is paused");
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(2)], "the rest is paused");
         let (secs, refund) = (U256::from(10), U256::ZERO);
         apply(&mut leases, &I::LeaseResumed { lease: U256::ONE, unbilledSeconds: secs, refund });
-        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(1), LeaseId(2)]);
         settled(&mut leases, 1, 90_000);
         down(&mut leases, 24);
-        assert!(!leases.to_settle(u64::MAX).contains(&LeaseId(1)), "it is settled until its end");
+        assert!(!leases.to_settle(Timestamp::MAX).contains(&LeaseId(1)), "it is settled until its end");
     }
 
     #[test]
@@ -265,14 +294,14 @@ mod tests {
             refund: U256::ZERO,
         };
         (1..=4).for_each(|lease| apply(&mut leases, &close(lease)));
-        leases.end_slot(&(3_600..7_200));
+        leases.end_slot(&(at(3_600)..at(7_200)));
         down(&mut leases, 1);
-        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        assert_eq!(leases.to_settle(at(7_200)), [LeaseId(1), LeaseId(2)]);
         settled(&mut leases, 1, 5_000);
         settled(&mut leases, 2, 5_000);
-        assert!(leases.to_settle(u64::MAX).is_empty());
+        assert!(leases.to_settle(Timestamp::MAX).is_empty());
         settled(&mut leases, 3, 5_000);
-        leases.end_slot(&(7_200..10_800));
+        leases.end_slot(&(at(7_200)..at(10_800)));
         assert!(leases.leases.is_empty());
     }
 }

@@ -24,7 +24,8 @@ use iono_bindings::IStakeRewards::IStakeRewardsEvents as StakeRewardEvent;
 use iono_bindings::enums::auto_claim;
 use iono_bindings::{AddressBook, EraRules, EraSummary};
 use iono_challenge::{Network, OperatorVotes, ProviderResult, Slots};
-use iono_primitives::{LeaseId, ProviderId};
+use iono_primitives::{LeaseId, ProviderId, TokenId};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::capacity;
@@ -43,7 +44,7 @@ const LATE_ERAS: u32 = 7;
 /// A slot with a report.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Hour {
-    providers: Vec<(u32, ProviderHour)>,
+    providers: Vec<(ProviderId, ProviderHour)>,
     votes: Vec<OperatorVotes>,
 }
 
@@ -53,7 +54,7 @@ pub struct ClosedEra {
     /// What the operators signed.
     pub summary: EraSummary,
     /// Providers whose records are applied.
-    pub providers: BTreeSet<u32>,
+    pub providers: BTreeSet<ProviderId>,
     /// Licenses whose records are applied, with their rewards.
     pub licenses: BTreeMap<u32, u128>,
 }
@@ -64,7 +65,7 @@ pub struct Ledger {
     /// The latest closed era; `None` before the first era is closed.
     pub closed: Option<ClosedEra>,
     /// Providers and stakers for whom keepers claim.
-    pub claiming_stakers: BTreeSet<(u32, Address)>,
+    pub claiming_stakers: BTreeSet<(ProviderId, Address)>,
     /// Owners of licenses for whom keepers claim.
     pub claiming_owners: BTreeSet<Address>,
     /// Stake that waits for its release.
@@ -78,7 +79,7 @@ pub struct Ledger {
     /// The reported slots by number, from the latest closed era on.
     hours: BTreeMap<u64, Arc<Hour>>,
     newest_slot: u64,
-    providers: BTreeMap<u32, ProviderHistory>,
+    providers: BTreeMap<ProviderId, ProviderHistory>,
     leases: Leases,
     occupancy: Occupancy,
     licenses: Licenses,
@@ -114,7 +115,9 @@ impl Ledger {
                 self.occupancy.apply(&event);
                 self.leases.apply(slots, event);
             }
-            Event::Token(TokenEvent::PriceSet(e)) => self.leases.set_price(e.token.saturating_to(), e.price),
+            Event::Token(TokenEvent::PriceSet(e)) => {
+                self.leases.set_price(TokenId(e.token.saturating_to()), e.price)
+            }
             Event::Provider(ProviderEvent::ProviderRegistered(e)) => {
                 self.note_capacity(slots, network, e.provider)
             }
@@ -148,7 +151,7 @@ impl Ledger {
                 self.history(e.provider).attested = e.attributes.saturating_to();
             }
             Event::StakeReward(StakeRewardEvent::AutoClaimSet(e)) => {
-                let staker = (e.provider.saturating_to(), e.staker);
+                let staker = (ProviderId(e.provider.saturating_to()), e.staker);
                 match e.mode {
                     auto_claim::OFF => self.claiming_stakers.remove(&staker),
                     _ => self.claiming_stakers.insert(staker),
@@ -162,10 +165,10 @@ impl Ledger {
         Ok(())
     }
 
-    /// Leases whose provider was down in a slot that ended before a unix time and is not settled, sorted. A settlement
+    /// Leases whose provider was down in a slot that ended before this time and is not settled, sorted. A settlement
     /// after the holdback returns the slot's price to the tenant.
     #[must_use]
-    pub fn leases_to_settle(&self, time: u64) -> Vec<LeaseId> {
+    pub fn leases_to_settle(&self, time: Timestamp) -> Vec<LeaseId> {
         self.leases.to_settle(time)
     }
 
@@ -209,7 +212,7 @@ impl Ledger {
     fn records(&self, slots: &Slots, era: u32, last_slot: u64) -> Option<EraRecords> {
         let hours = self.hours.range(slots.first_of_era(era)..).take_while(|(slot, _)| **slot <= last_slot);
         let hours: Vec<&Hour> = hours.map(|(_, hour)| &**hour).collect();
-        let mut by_provider: BTreeMap<u32, Vec<&ProviderHour>> = BTreeMap::new();
+        let mut by_provider: BTreeMap<ProviderId, Vec<&ProviderHour>> = BTreeMap::new();
         for (provider, hour) in hours.iter().flat_map(|hour| &hour.providers) {
             by_provider.entry(*provider).or_default().push(hour);
         }
@@ -231,18 +234,20 @@ impl Ledger {
         let min_version = self.min_versions.range(..=slots.era(slot)).next_back().map_or(0, |(_, min)| *min);
         let results = report.results.as_chunks().0.iter().filter_map(ProviderResult::unpack);
         let results: BTreeMap<_, _> = results.map(|result| (result.provider, result)).collect();
-        let mut activity = self.leases.end_slot(&(slots.start(slot)..slots.start(slot + 1)));
-        let leased = self.occupancy.leased_before(slots.start(slot));
+        let starts_at = Timestamp::from_secs(slots.start(slot));
+        let ends_at = Timestamp::from_secs(slots.start(slot + 1));
+        let mut activity = self.leases.end_slot(&(starts_at..ends_at));
+        let leased = self.occupancy.leased_before(starts_at);
         let era = slots.era(slot);
         let are_current = network.are_operators_current(era);
         let providers = network.providers().filter_map(|(id, listed)| {
-            let activity = activity.remove(&id.0).unwrap_or_default();
-            let history = self.providers.entry(id.0).or_default();
+            let activity = activity.remove(&id).unwrap_or_default();
+            let history = self.providers.entry(id).or_default();
             // The task of a provider without a speed counts leases in whole units or in sixtieths, depending on its
             // version. After a recent announcement either may have been used, so the smaller tested capacity is
             // assumed.
             let is_exact = are_current && !history.has_announced.contains(&true);
-            let leased = leased.get(&id.0).copied().unwrap_or(0);
+            let leased = leased.get(&id).copied().unwrap_or(0);
             let testable = match network.speed(listed, era) {
                 Some(_) => listed.capacity.beside(leased),
                 None => listed.testable(leased, is_exact),
@@ -250,7 +255,7 @@ impl Ledger {
             let is_outdated = listed.version < min_version;
             let facts =
                 SlotFacts { listed, result: results.get(&id), activity, testable, is_outdated, slot, era };
-            Some((id.0, history.add_slot(network, &facts)?))
+            Some((id, history.add_slot(network, &facts)?))
         });
         let votes = report.votes.as_chunks().0.iter().map(OperatorVotes::unpack).collect();
         self.hours.insert(slot, Arc::new(Hour { providers: providers.collect(), votes }));
@@ -296,7 +301,9 @@ impl Ledger {
                     licenses: BTreeMap::new(),
                 });
             }
-            EraEvent::ProviderEraApplied(e) => _ = self.closed.as_mut()?.providers.insert(e.record.provider),
+            EraEvent::ProviderEraApplied(e) => {
+                _ = self.closed.as_mut()?.providers.insert(ProviderId(e.record.provider))
+            }
             EraEvent::LicenseEraApplied(e) => {
                 _ = self.closed.as_mut()?.licenses.insert(e.license.saturating_to(), e.reward.saturating_to())
             }
@@ -313,6 +320,6 @@ impl Ledger {
     }
 
     fn history(&mut self, provider: U256) -> &mut ProviderHistory {
-        self.providers.entry(provider.saturating_to()).or_default()
+        self.providers.entry(ProviderId(provider.saturating_to())).or_default()
     }
 }

@@ -5,43 +5,48 @@
 //! *sixtieths* of a unit, which is one core with 4 GiB of memory.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::ILeaseBookEvents as Event;
 use iono_bindings::LeaseWords;
-use iono_primitives::{Resources, SIXTIETHS};
+use iono_primitives::{ProviderId, Resources, SIXTIETHS};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
+
+use crate::event::time_of;
 
 /// Position of the sixtieths that a lease does not need, in its second word.
 const UNUSED_SHIFT: usize = 248;
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Held {
-    provider: u32,
+    provider: ProviderId,
     sixtieths: u32,
-    /// Since when the lease holds its capacity, in unix seconds.
-    from: u64,
+    /// Since when the lease holds its capacity.
+    from: Timestamp,
 }
 
 /// The capacity of all leases that a later slot may see.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Occupancy {
-    confirm_window: u64,
+    #[serde(with = "iono_time::seconds")]
+    confirm_window: Duration,
     open: BTreeMap<U256, Held>,
-    /// The capacity of ended leases, with the unix seconds at which they ended.
-    ended: Vec<(Held, u64)>,
+    /// The capacity of ended leases, with the time at which they ended.
+    ended: Vec<(Held, Timestamp)>,
     /// An update comes after a settlement up to its time.
-    last_settled: u64,
+    last_settled: Timestamp,
 }
 
 impl Occupancy {
     pub(crate) fn apply(&mut self, event: &Event) {
         match event {
-            Event::ConfirmWindowSet(e) => self.confirm_window = e.secs.saturating_to(),
+            Event::ConfirmWindowSet(e) => self.confirm_window = Duration::from_secs(e.secs.saturating_to()),
             Event::LeaseCreated(e) => self.take(e.lease, [e.word0, e.word1]),
             Event::LeaseReopened(e) => self.take(e.lease, [e.word0, e.word1]),
-            Event::LeaseConfirmed(e) => self.last_settled = self.last_settled.max(e.start.saturating_to()),
-            Event::LeaseSettled(e) => self.last_settled = self.last_settled.max(e.settledTo.saturating_to()),
+            Event::LeaseConfirmed(e) => self.last_settled = self.last_settled.max(time_of(e.start)),
+            Event::LeaseSettled(e) => self.last_settled = self.last_settled.max(time_of(e.settledTo)),
             Event::LeaseUpdated(e) => {
                 // The event of an update has no time. The contract settles the lease first, so the latest settlement
                 // gives it.
@@ -51,16 +56,16 @@ impl Occupancy {
                 let sixtieths = sizes.unwrap_or_default().sixtieths();
                 self.open.insert(e.lease, Held { sixtieths, from: self.last_settled, ..before });
             }
-            Event::LeaseClosedLate(e) => _ = self.free(e.lease, e.time.saturating_to()),
-            Event::LeaseClosed(e) => _ = self.free(e.lease, e.end.saturating_to()),
+            Event::LeaseClosedLate(e) => _ = self.free(e.lease, time_of(e.time)),
+            Event::LeaseClosed(e) => _ = self.free(e.lease, time_of(e.end)),
             _ => {}
         }
     }
 
-    /// Sixtieths by provider that were leased just before a unix time. Earlier times cannot be asked for afterwards.
-    pub(crate) fn leased_before(&mut self, time: u64) -> BTreeMap<u32, u32> {
+    /// Sixtieths by provider that were leased just before this time. Earlier times cannot be asked for afterwards.
+    pub(crate) fn leased_before(&mut self, time: Timestamp) -> BTreeMap<ProviderId, u32> {
         self.ended.retain(|(_, until)| *until >= time);
-        let mut leased = BTreeMap::<u32, u32>::new();
+        let mut leased = BTreeMap::<ProviderId, u32>::new();
         for held in
             self.open.values().chain(self.ended.iter().map(|(held, _)| held)).filter(|held| held.from < time)
         {
@@ -76,12 +81,12 @@ impl Occupancy {
         let sixtieths = (u32::from(words.units) * SIXTIETHS).saturating_sub(unused);
         // Until a lease is confirmed, its `end` is the deadline for that. So it was created one confirmation window
         // earlier.
-        let from = words.end.saturating_sub(self.confirm_window);
+        let from = Timestamp::from_secs(words.end) - self.confirm_window;
         self.free(lease, from);
-        self.open.insert(lease, Held { provider: words.provider, sixtieths, from });
+        self.open.insert(lease, Held { provider: ProviderId(words.provider), sixtieths, from });
     }
 
-    fn free(&mut self, lease: U256, time: u64) -> Option<Held> {
+    fn free(&mut self, lease: U256, time: Timestamp) -> Option<Held> {
         let held = self.open.remove(&lease)?;
         self.ended.push((held, time));
         Some(held)

@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 
 use iono_bindings::{EraRules, Harm, ProviderEra, profile_flags};
 use iono_challenge::{ListedProvider, Network, Outcome, ProviderResult, SPEED_RULES};
-use iono_primitives::Resources;
 use iono_primitives::attributes::{Attributes, Connectivity};
+use iono_primitives::{LeaseId, ProviderId, Resources};
 use serde::{Deserialize, Serialize};
 
 use crate::capacity;
@@ -75,7 +75,7 @@ pub(crate) struct ProviderHistory {
     tested_without_notice: Option<u32>,
     was_available: bool,
     /// Seconds and price by lease, in its failed slots in a row.
-    harmed: BTreeMap<u64, (u32, u128)>,
+    harmed: BTreeMap<LeaseId, (u32, u128)>,
     /// Slashes that are carried over to the provider's next hour.
     pub(crate) carried: Slash,
 }
@@ -194,7 +194,7 @@ impl ProviderHistory {
     pub(crate) fn take_harms(&mut self) -> Vec<Harm> {
         let mut harmed: Vec<_> = std::mem::take(&mut self.harmed).into_iter().collect();
         harmed.sort_by_key(|(_, (_, price))| Reverse(*price));
-        harmed.into_iter().take(MAX_HARMS).map(|(lease, (secs, _))| Harm { lease, secs }).collect()
+        harmed.into_iter().take(MAX_HARMS).map(|(lease, (secs, _))| Harm { lease: lease.0, secs }).collect()
     }
 
     /// The better of what was measured and what was attested. The owner's own statement does not count.
@@ -210,7 +210,7 @@ impl ProviderHistory {
 /// The record of a provider's hours in an era with `reports` reports; `None` if it could have no consequences.
 pub(crate) fn record(
     rules: &EraRules,
-    provider: u32,
+    provider: ProviderId,
     hours: &[&ProviderHour],
     reports: usize,
 ) -> Option<ProviderEra> {
@@ -223,7 +223,7 @@ pub(crate) fn record(
     };
     let (completed, failed) = (sum(&|hour| hour.completed.into()), sum(&|hour| hour.failed.into()));
     let record = ProviderEra {
-        provider,
+        provider: provider.0,
         tier: last.tier,
         attributes: last.attributes,
         capacity: average(|hour| hour.is_rewarded, |hour| hour.capacity),

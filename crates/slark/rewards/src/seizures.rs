@@ -6,18 +6,22 @@
 //! the claims, so a release has to repeat them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::Harm;
 use iono_bindings::IArbiter::IArbiterEvents;
 use iono_bindings::IPenalties::{ClaimsFiled, releaseCall};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
+
+use crate::event::time_of;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Held {
     judge: Address,
-    /// When the seized stake can be released, in unix seconds.
-    release_at: u64,
+    /// When the seized stake can be released.
+    release_at: Timestamp,
     /// The reporter and the harms, once they are filed.
     claims: Option<(Address, Vec<Harm>)>,
 }
@@ -33,7 +37,7 @@ impl Seizures {
     pub(crate) fn apply(&mut self, event: &IArbiterEvents) {
         match event {
             IArbiterEvents::Seized(e) => {
-                let held = Held { judge: e.judge, release_at: e.releaseAt.saturating_to(), claims: None };
+                let held = Held { judge: e.judge, release_at: time_of(e.releaseAt), claims: None };
                 self.held.insert(e.seizure, held);
             }
             IArbiterEvents::SeizureReleased(e) => _ = self.held.remove(&e.seizure),
@@ -52,8 +56,8 @@ impl Seizures {
         }
     }
 
-    /// The seizures of a judge that releases them itself, and can at a unix time.
-    pub fn due_of(&self, judge: Address, time: u64) -> impl Iterator<Item = U256> {
+    /// The seizures of a judge that releases them itself, and can at this time.
+    pub fn due_of(&self, judge: Address, time: Timestamp) -> impl Iterator<Item = U256> {
         let is_due =
             move |held: &Held| held.judge == judge && held.claims.is_none() && time >= held.release_at;
         self.held
@@ -62,8 +66,8 @@ impl Seizures {
             .map(|(seizure, _)| *seizure)
     }
 
-    /// The calls of `Penalties` that are possible at a unix time. `window` is the arbiter's, in seconds.
-    pub fn due(&self, time: u64, window: u64) -> impl Iterator<Item = releaseCall> {
+    /// The calls of `Penalties` that are possible at this time. `window` is how long the arbiter holds stake.
+    pub fn due(&self, time: Timestamp, window: Duration) -> impl Iterator<Item = releaseCall> {
         let open = self.held.iter().filter(|(_, held)| !self.frozen.contains(&held.judge));
         open.filter_map(move |(&seizure, held)| match &held.claims {
             Some((reporter, harms)) => (time >= held.release_at).then(|| releaseCall {
@@ -72,7 +76,7 @@ impl Seizures {
                 harms: harms.clone(),
             }),
             // `Penalties` burns a seizure without claims, and allows that only after twice the holding time.
-            None => (time >= held.release_at.saturating_add(window)).then(|| releaseCall {
+            None => (time >= held.release_at + window).then(|| releaseCall {
                 seizure,
                 reporter: Address::ZERO,
                 harms: Vec::new(),

@@ -1,5 +1,7 @@
 //! The market's challenges: contracts, calendar and rules, none of which changes after the deployment.
 
+use std::time::Duration;
+
 use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use anyhow::{Context as _, Result};
@@ -21,8 +23,8 @@ pub struct Deployment {
     pub randomness: Address,
     /// The address of `LeaseBook`.
     pub lease_book: Address,
-    /// Seconds after which a lease's time can be settled.
-    pub holdback: u64,
+    /// How long a lease's time has to be over before it can be settled.
+    pub holdback: Duration,
     /// Chance with which a provider is challenged again in an era, in basis points.
     pub repeat_bp: u16,
 }
@@ -49,7 +51,7 @@ impl Deployment {
             slots: slots.context("the eras of this market cannot be divided into 24 slots")?,
             randomness: wiring.randomness,
             lease_book: wiring.leases,
-            holdback: to_u64(holdback),
+            holdback: Duration::from_secs(to_u64(holdback)),
             repeat_bp: wiring.repeatBp,
             book,
         })

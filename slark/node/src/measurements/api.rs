@@ -8,10 +8,10 @@ use axum::http::StatusCode;
 use axum::routing::post;
 use axum::{Json, Router};
 use iono_measurements::Ballot;
-use iono_slots::now;
 
 use super::round::{Round, Rounds};
 use crate::admission::{Caller, read};
+use crate::calendar::now;
 use crate::handler_error::{HandlerError, parse};
 use crate::node::Node;
 use crate::proposal::ReportShare;

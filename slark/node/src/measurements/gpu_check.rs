@@ -6,18 +6,19 @@ use std::time::{Duration, Instant};
 use alloy::primitives::B256;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_lease_api::{Client, ClientError, GpuCard, GpuCheckState, GpuOpeningRequest, GpuWorkRequest};
-use iono_measurements::{GpuEntry, GpuOutcome, GpuTarget, GpuTimes, gpu_seed, model_memory_mib};
+use iono_measurements::{GpuEntry, GpuOutcome, GpuTarget, gpu_seed, model_memory_mib};
 use iono_primitives::{GpuModel, ProviderId};
 use iono_puzzle_gpu::{Phase, Puzzle, Speed, TimedWork, VERSION, verify};
-use iono_slots::{now, sleep, sleep_until};
+use iono_slots::sleep;
 
 use super::free_cards::free_cards;
+use crate::calendar::{GpuTimes, SECOND, now, sleep_until};
 use crate::node::Node;
 use crate::provider_check::provider_client;
 use crate::slot::ActiveSlot;
 
-/// Seconds before the first nonce at which the connection is opened.
-const WARM_UP: u64 = 3;
+/// How long before the first nonce the connection is opened.
+const WARM_UP: Duration = Duration::from_secs(3);
 /// The pause between two requests that ask whether the cards are ready.
 const POLL: Duration = Duration::from_secs(5);
 /// Cards that are opened at the same time.
@@ -72,7 +73,7 @@ impl GpuCheck<'_> {
         let (client, cards) = self.until_ready().await?;
         let free = self.target.free.min(free_cards(&self.node.state.borrow(), self.provider));
         let count = check_cards(&cards, self.target.model, free)?;
-        sleep_until(self.times.asks_at.saturating_sub(WARM_UP)).await;
+        sleep_until(self.times.asks_at - WARM_UP).await;
         client.join_gpu_check(self.slot.plan.slot, self.operator).await?;
         sleep_until(self.times.asks_at).await;
         let products = self.time(&client, Phase::Products, count).await?;
@@ -110,7 +111,8 @@ impl GpuCheck<'_> {
             if now() >= self.times.asks_at {
                 return Err(Miss::Unknown(why));
             }
-            sleep(POLL.min(Duration::from_secs(self.times.asks_at.saturating_sub(now() + 1).max(1)))).await;
+            let time_left = self.times.asks_at.saturating_duration_since(now() + SECOND);
+            sleep(time_left.clamp(SECOND, POLL)).await;
         }
     }
 

@@ -13,10 +13,10 @@ use std::sync::Arc;
 
 pub(crate) use api::routes;
 use futures::future::join_all;
-use iono_measurements::{Domain, GpuTimes, Report, gpu_targets};
-use iono_slots::sleep_until;
+use iono_measurements::{Domain, Report, gpu_targets};
 pub(crate) use round::Rounds;
 
+use crate::calendar::sleep_until;
 use crate::node::Node;
 use crate::slot::ActiveSlot;
 use free_cards::{free_cards, keep_fewest};
@@ -33,7 +33,7 @@ async fn work(node: &Node, rounds: &Rounds, slot: &Arc<ActiveSlot>) {
     let Some(operator) = node.number().filter(|operator| slot.set.member(*operator).is_some()) else {
         return;
     };
-    let times = GpuTimes::of(&node.deployment.slots.times(slot.plan.slot));
+    let times = node.calendar().gpu_times(slot.plan.slot);
     let mut targets = gpu_targets(&slot.plan, &slot.network);
     keep_fewest(&mut targets, node.state.clone(), free_cards, sleep_until(times.fills_at)).await;
     let are_times_due =

@@ -9,11 +9,11 @@ use anyhow::{Context as _, Result};
 use iono_bindings::{IMeasurements, Quorum};
 use iono_daemon::peers::{PeerResponse, is_temporary};
 use iono_measurements::{Ballot, Report};
-use iono_slots::{now, sleep_until};
 use iono_tasks::Backoff;
 
 use super::api::{BALLOTS, REPORTS};
 use super::round::Round;
+use crate::calendar::{now, sleep_until};
 use crate::node::Node;
 use crate::peer_request::PeerRequest;
 use crate::signatures::collect_with;

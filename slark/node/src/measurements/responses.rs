@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
-use iono_measurements::{GpuTimes, ResponseEntry};
-use iono_slots::sleep_until;
+use iono_measurements::ResponseEntry;
 
 use super::api::PINGS;
+use crate::calendar::{GpuTimes, random_time, sleep_until};
 use crate::node::Node;
 use crate::slot::ActiveSlot;
 
@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The times of all other members. Each operator takes them at a moment of its own, so that a line which is busy
 /// for some seconds, as in a network test, does not move the median.
 pub(super) async fn measure(node: &Node, slot: &ActiveSlot, own: u32, times: GpuTimes) -> Vec<ResponseEntry> {
-    sleep_until(rand::random_range(times.fills_at..=times.asks_at)).await;
+    sleep_until(random_time(times.fills_at, times.asks_at)).await;
     let others = slot.set.members.iter().map(|member| member.operator).filter(|operator| *operator != own);
     // Otherwise a slow operator would avoid its limit by not answering.
     let entry =

@@ -5,7 +5,7 @@
 
 use alloy::primitives::{Address, U256};
 use iono_database::{Change, SharedStore, StoreError};
-use iono_time::DAY;
+use iono_time::{DAY, Timestamp};
 use serde::{Deserialize, Serialize};
 
 /// The store's namespace for what was spent. Its keys are the addresses of tokens.
@@ -18,19 +18,20 @@ struct Spent {
     amount: U256,
 }
 
-/// Counts an amount at a unix time; false if it would exceed the budget of that day.
+/// Counts an amount at this time; false if it would exceed the budget of that day.
 pub(super) async fn spend(
     store: &SharedStore,
-    now: u64,
+    now: Timestamp,
     token: Address,
     amount: U256,
     budget: U256,
 ) -> Result<bool, StoreError> {
     let stored = store.document(NAMESPACE, &token.to_string()).await?;
     let mut spent: Spent = stored.map(|document| document.parse()).transpose()?.unwrap_or_default();
+    let today = now.as_secs() / DAY;
     // A clock that is set back begins no new day.
-    if now / DAY > spent.day {
-        spent = Spent { day: now / DAY, amount: U256::ZERO };
+    if today > spent.day {
+        spent = Spent { day: today, amount: U256::ZERO };
     }
     spent.amount = spent.amount.saturating_add(amount);
     if spent.amount > budget {
@@ -50,7 +51,9 @@ mod tests {
         let steps =
             [(DAY, 6, true), (DAY, 5, false), (2 * DAY - 1, 4, true), (0, 1, false), (2 * DAY, 10, true)];
         for (now, amount, fits) in steps {
-            let spent = spend(&store, now, Address::ZERO, U256::from(amount), U256::from(10)).await;
+            let spent =
+                spend(&store, Timestamp::from_secs(now), Address::ZERO, U256::from(amount), U256::from(10))
+                    .await;
             assert_eq!(spent.unwrap(), fits, "{amount} at {now}");
         }
     }

@@ -14,15 +14,16 @@ use anyhow::{Context as _, Result, bail};
 use iono_client::lease::CheckOptions;
 use iono_client::order::{Price, ProviderFilter};
 use iono_client::{Client, ErrorKind, OrderOptions, PendingOrder};
-use iono_primitives::ProviderId;
-use iono_slots::{now, sleep};
-use iono_time::DAY;
+use iono_primitives::{ProviderId, TokenId};
+use iono_slots::sleep;
+use iono_time::{Timestamp, days};
 use rand::seq::SliceRandom as _;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use self::leftovers::close_leftovers;
 pub(crate) use self::settings::Settings;
+use crate::calendar::{now, random_time, whole_seconds};
 use crate::node::Node;
 
 /// The interval at which the task looks for leftovers and for a spot check that is due.
@@ -30,7 +31,7 @@ const POLL: Duration = Duration::from_secs(10);
 /// Providers that are tried until one can take the order.
 const CANDIDATES: usize = 16;
 /// The timeout of a spot check from its order to its result, so that a slow provider cannot keep the lease open.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(20 * 60);
+const CHECK_TIMEOUT: Duration = Duration::from_mins(20);
 /// The timeout for closing the lease at shutdown. The next start continues what is left.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -39,8 +40,8 @@ struct SpotChecks {
     node: Arc<Node>,
     settings: Settings,
     client: Client,
-    /// When the next spot check is due, in unix seconds.
-    next_at: u64,
+    /// When the next spot check is due.
+    next_at: Timestamp,
 }
 
 /// Runs until the token is cancelled.
@@ -55,7 +56,7 @@ pub(crate) async fn run(node: Arc<Node>, settings: Settings, token: Cancellation
         }
     };
     let Some(client) = token.run_until_cancelled(connect).await else { return };
-    let mut checks = SpotChecks { node, settings, client, next_at: 0 };
+    let mut checks = SpotChecks { node, settings, client, next_at: Timestamp::EPOCH };
     let work = async {
         loop {
             if let Err(error) = checks.step().await {
@@ -79,14 +80,16 @@ impl SpotChecks {
         let operator = self.node.current_number().await;
         let Some(operator) = operator.filter(|operator| self.is_member(*operator)) else { return Ok(()) };
         let (token, daily) = self.settings.budget(&self.client).await?;
-        let per_day = u64::from(self.settings.per_day.get());
-        let (limit, interval) = (daily / U256::from(per_day), DAY / per_day);
-        self.next_at = now() + rand::random_range(interval / 2..=interval * 3 / 2);
+        let per_day = u32::from(self.settings.per_day.get());
+        let limit = daily / U256::from(per_day);
+        let interval = whole_seconds(days(1) / per_day);
+        let started_at = now();
+        self.next_at = random_time(started_at + interval / 2, started_at + interval * 3 / 2);
         if !budget::spend(&self.node.store, now(), token.asset, limit, daily).await? {
             tracing::info!("today's budget for spot checks is used up");
             return Ok(());
         }
-        let (provider, order) = self.place_order(token.id, limit).await?;
+        let (provider, order) = self.place_order(TokenId(token.id), limit).await?;
         let failure = timeout(CHECK_TIMEOUT, self.check(order)).await;
         let failure = failure.unwrap_or_else(|_| Ok(Some("no result in time".to_owned())));
         let closed = close_leftovers(&self.client).await;
@@ -102,13 +105,13 @@ impl SpotChecks {
 
     /// Whether the operator is in the present set: only then it can ask for a challenge.
     fn is_member(&self, operator: u32) -> bool {
-        let (state, slots) = (self.node.state.borrow(), &self.node.deployment.slots);
-        let set = state.network.operators.set_at(slots.era(slots.at(state.time)));
+        let state = self.node.state.borrow();
+        let set = state.network.operators.set_at(self.node.calendar().era_at(state.time));
         set.is_some_and(|set| set.member(operator).is_some())
     }
 
     /// Orders from the first of some random providers that can take it, for at most `limit`.
-    async fn place_order(&self, token: u16, limit: U256) -> Result<(ProviderId, PendingOrder)> {
+    async fn place_order(&self, token: TokenId, limit: U256) -> Result<(ProviderId, PendingOrder)> {
         let mut providers: Vec<ProviderId> = {
             let network = &self.node.state.borrow().network;
             let active =

@@ -73,7 +73,7 @@ async fn one_report_and_one_refund_after_every_kill() {
     // A busy machine may prove too little.
     assert_matches!(report.outcome_of(honest.id), Some(Outcome::Verified | Outcome::Failed), "{report:?}");
 
-    assert_eq!(market.deployment.holdback, market.deployment.slots.length());
+    assert_eq!(market.deployment.holdback.as_secs(), market.deployment.slots.length());
     market.next_slot().await;
     kill_at(&node, &SETTLEMENT).await;
     let mut daemons = [node.start(None)];

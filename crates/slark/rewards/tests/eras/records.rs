@@ -1,5 +1,7 @@
 //! The records that follow from the logs of the real contracts.
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use iono_bindings::enums::close_reason;
 use iono_bindings::{
@@ -10,7 +12,7 @@ use iono_primitives::{Attributes, Rate, Resources};
 use iono_rewards::math::SPON;
 use iono_testkit::SlarkQuorum;
 use iono_testkit::slark_quorum::result;
-use iono_time::DAY;
+use iono_time::{DAY, Timestamp, days};
 
 use crate::market::market;
 
@@ -63,10 +65,11 @@ async fn sp49_sp50_sp51_hours_outages_and_harms() {
     assert_eq!((cheat.seized, &cheat.harms[..]), (100 * SPON, &[Harm { lease: 4, secs: 2 * 3_600 }][..]));
     net.anvil.advance(10 * DAY).await.unwrap();
     let ledger = quorum.ledger().await.unwrap();
-    for release in ledger.seizures.due(net.anvil.now().await.unwrap(), 10 * DAY) {
+    let now = Timestamp::from_secs(net.anvil.now().await.unwrap());
+    for release in ledger.seizures.due(now, days(10)) {
         net.send(&net.admin(), net.book.penalties.unwrap(), release).await.unwrap();
     }
-    assert_eq!(quorum.ledger().await.unwrap().seizures.due(u64::MAX, 0).count(), 0);
+    assert_eq!(quorum.ledger().await.unwrap().seizures.due(Timestamp::MAX, Duration::ZERO).count(), 0);
     let restitution =
         IERC20::new(net.book.spon, net.anvil.provider()).balanceOf(tenant.address()).call().await;
     assert_eq!(restitution.unwrap().to::<u128>(), 2 * hour);
