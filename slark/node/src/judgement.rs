@@ -1,9 +1,10 @@
 //! Rules by which this operator judges a provider's solution.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_challenge::{ListedProvider, Network, SlotPlan, Step, Target, is_secret};
+use iono_challenge::{ListedProvider, Network, SlotPlan, Step, Target, Terms, is_secret};
 use iono_puzzle::{Commitment, Puzzle, PuzzleError, PuzzleResponse, Size, missing, verify};
 use serde::{Deserialize, Serialize};
 
@@ -39,6 +40,32 @@ pub(crate) enum Attempt {
     /// The provider is still at work, or does not know the slot yet.
     NotReady,
     Unreachable,
+}
+
+/// How a provider has to prove its task.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Proof {
+    /// A provider with a registered speed is asked in rounds.
+    InRounds(Terms),
+    /// Any other is asked about the solution to which it has committed.
+    SinglePuzzle(Commitment),
+}
+
+/// What is asked of a provider that says it has solved a puzzle from these secrets. `None` if it counts as not ready.
+pub(crate) fn proof_to_ask(
+    target: &Target,
+    secrets: &BTreeMap<u32, B256>,
+    commitment: Option<Commitment>,
+) -> Option<Proof> {
+    // A provider that refuses the secrets of honest operators knows its puzzle as soon as it knows the slot's seed,
+    // which a block's builder can bias. The contracts see no secrets, so only the operators can check this.
+    if !target.are_enough_secrets(secrets) {
+        return None;
+    }
+    match target.terms {
+        Some(terms) => Some(Proof::InRounds(terms)),
+        None => commitment.map(Proof::SinglePuzzle),
+    }
 }
 
 /// An answer with the times that it took.
@@ -97,9 +124,31 @@ pub(crate) fn has_room(provider: &ListedProvider, size: &Size) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use iono_puzzle::resource;
+    use iono_puzzle::{Pace, resource};
 
     use super::*;
+
+    #[test]
+    fn no_provider_is_asked_about_a_puzzle_from_too_few_secrets() {
+        let commitment: Commitment = serde_json::from_str(r#"{"writeSpeed":1}"#).unwrap();
+        let single_puzzle = || Some(Proof::SinglePuzzle(commitment.clone()));
+        let pace = Pace { speed: 4_000, work_ms: 2_000 };
+        let terms =
+            Terms { pace, max_parts: 1, is_overdue: false, needs_pass: false, needs_next_pass: false };
+        let cases = [
+            ("no secret", [1, 2, 3, 4, 5], None, vec![], None),
+            ("two of five", [1, 2, 3, 4, 5], None, vec![1, 2], None),
+            ("three of five", [1, 2, 3, 4, 5], None, vec![1, 2, 3], single_puzzle()),
+            ("the only operator's", [1; 5], None, vec![1], single_puzzle()),
+            ("two of five, with a speed", [1, 2, 3, 4, 5], Some(terms), vec![1, 2], None),
+            ("most seats, with a speed", [1, 1, 1, 4, 5], Some(terms), vec![1], Some(Proof::InRounds(terms))),
+        ];
+        for (case, seats, terms, senders, expected) in cases {
+            let target = Target { seats: seats.into(), task: None, failures: 0, terms };
+            let secrets = senders.into_iter().map(|operator| (operator, B256::ZERO)).collect();
+            assert_eq!(proof_to_ask(&target, &secrets, Some(commitment.clone())), expected, "{case}");
+        }
+    }
 
     #[test]
     fn only_asked_resources_can_be_missing() {

@@ -19,7 +19,9 @@ use iono_telemetry::fail_point;
 use iono_time::Timestamp;
 
 use crate::calendar::{now, sleep_until};
-use crate::judgement::{Attempt, Judgement, TimedAnswer, has_room, is_right_secret, judge};
+use crate::judgement::{
+    Attempt, Judgement, Proof, TimedAnswer, has_room, is_right_secret, judge, proof_to_ask,
+};
 use crate::provider_check::ProviderCheck;
 use crate::round::RoundQuestion;
 
@@ -188,15 +190,15 @@ impl<'a> Question<'a> {
                 let seed = puzzle_seed(slot.plan.seed, check.provider, listed.pin, &status.secrets);
                 let response_ms = u16::try_from(round_trip.as_millis()).unwrap_or(u16::MAX);
                 check.note(|seen| seen.response_ms = response_ms).await;
-                match (target.terms, status.commitment) {
-                    (Some(terms), _) if target.are_enough_secrets(&status.secrets) => {
+                match proof_to_ask(target, &status.secrets, status.commitment) {
+                    Some(Proof::InRounds(terms)) => {
                         RoundQuestion { check, client, terms, task: size, seed }.ask(&mut self.nonces).await
                     }
-                    (None, Some(commitment)) => {
+                    Some(Proof::SinglePuzzle(commitment)) => {
                         let puzzle = Puzzle { version: VERSION, seed: seed.0, size };
                         self.question(client, puzzle, commitment, round_trip).await
                     }
-                    _ => Attempt::Judged(Judgement::NotReady),
+                    None => Attempt::Judged(Judgement::NotReady),
                 }
             }
         }
