@@ -138,8 +138,8 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
     let payee = U256::from_be_slice(keeper.as_slice());
     let mut earned = Vec::new();
     for token in (0..count.to::<u16>()).map(TokenId) {
-        let amount = escrow.ledgerOf(payee, U256::from(token)).call().await?.net;
-        let asset = IERC20::new(tokens.assetOf(U256::from(token)).call().await?, provider);
+        let amount = escrow.ledgerOf(payee, token.into()).call().await?.net;
+        let asset = IERC20::new(tokens.assetOf(token.into()).call().await?, provider);
         let (symbol, decimals) = (asset.symbol().call().await?, asset.decimals().call().await?);
         earned.push(EarnedFees { token, symbol, amount, decimal: format_decimal(amount, decimals) });
     }

@@ -53,7 +53,7 @@ async fn name_provider(exit: &Exit, chain: &Chain) -> Result<()> {
     let funds = spon.balanceOf(distributor).call().await.or_call(UNREAD)?;
     let rewards = IClassRewards::new(distributor, &chain.rpc);
     let named = rewards.providerOf(exit.key.address()).call().await.or_call(UNREAD)?;
-    let provider = U256::from(exit.settings.provider);
+    let provider: U256 = exit.settings.provider.into();
     if funds.is_zero() || named == provider {
         return Ok(());
     }

@@ -33,7 +33,7 @@ pub(crate) async fn claim_for_all(node: &Node, min_claim: u32) -> Result<()> {
 
 async fn for_staker(node: &Node, provider: ProviderId, staker: Address, least: U256) -> Result<()> {
     let contract = node.deployment.book.stake_rewards.context("the address book has no stakeRewards")?;
-    let provider = U256::from(provider);
+    let provider: U256 = provider.into();
     let claimable = IStakeRewards::new(contract, &node.provider).claimable(provider, staker).call().await?;
     if claimable.tokens < least && !claimable.more {
         return Ok(());

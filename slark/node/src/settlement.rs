@@ -46,7 +46,7 @@ async fn settle_due(node: &Node) -> Result<()> {
 }
 
 async fn settle(node: &Node, leases: &[LeaseId]) -> Result<()> {
-    let ids = leases.iter().map(|lease| U256::from(*lease)).collect();
+    let ids = leases.iter().map(|lease| U256::from(lease.0)).collect();
     let call = ILeaseBook::settleManyCall { leases: ids }.abi_encode();
     fail_point("slark.before_settle");
     let key = format!("settle:{}:{}", leases.first().map_or(0, |lease| lease.0), leases.len());

@@ -286,7 +286,7 @@ impl Ledger {
             return Some(());
         }
         let providers = &mut Arc::make_mut(self.hours.get_mut(&self.newest_slot)?).providers;
-        let (_, hour) = providers.iter_mut().find(|(id, _)| U256::from(*id) == provider)?;
+        let (_, hour) = providers.iter_mut().find(|(id, _)| U256::from(id.0) == provider)?;
         hour.slash.add(slash);
         Some(())
     }
