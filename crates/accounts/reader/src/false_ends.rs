@@ -17,7 +17,7 @@ pub const BASE_TRUST_CENTS: u64 = 2_500;
 const PRAISE_PER_TRUST_CENT: u64 = 10;
 
 /// The marks of a provider that have not expired.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct FalseEnds {
     /// Number of owners of escrow accounts that have marked it.

@@ -6,13 +6,13 @@ use alloy::primitives::{Address, B256, U256};
 use anyhow::Context as _;
 use iono_bindings::{AddressBook, INominalPrice, Stage};
 use iono_chain::ChainConfig;
-use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_reader::chain::CallContext as _;
+use iono_client::chain::CallContext as _;
+use iono_client::providers::Provider;
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_records::{Channel, Endpoint, Fund, Price, Prices};
+use iono_time::Timestamp;
 use iono_reader::provider_api::services_of;
-use iono_reader::providers::Provider;
-use iono_records::{Endpoint, Price, Prices};
-use iono_transactor::Transactor;
-use iono_usage::UsageBook;
+use iono_usage::{FromAbi as _, UsageBook};
 use tokio::sync::OnceCell;
 use url::Url;
 
@@ -119,7 +119,8 @@ impl Market {
         let (fund, channels) = tokio::try_join!(usage.fund(id), usage.channels(id))?;
         let (_block, now) = transactor.chain().head().await?;
         let token = usage.token_of(&fund).await?;
-        Ok(FundView { fund, token, channels, now })
+        let channels = channels.into_iter().map(Channel::from_abi).collect();
+        Ok(FundView::new(Fund::from_abi(fund), token, channels, Timestamp::from_secs(now)))
     }
 
     /// Reads the reference prices that governance sets.

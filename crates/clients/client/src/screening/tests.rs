@@ -30,7 +30,9 @@ fn naming_a_provider_overrules_only_what_the_tenant_has_not_asked_for() {
 fn marked_providers_are_drawn_by_their_chance_and_not_by_the_number_of_marks() {
     let mut rng = StdRng::seed_from_u64(1);
     for (left_out_chance, expected) in [(0.0, 0..1), (0.5, 4_800..5_200), (0.9, 8_800..9_200)] {
-        let marks = FalseEnds { owners: 1_000, weight_cents: 0, left_out_chance };
+        let mut marks = FalseEnds::default();
+        marks.owners = 1_000;
+        marks.left_out_chance = left_out_chance;
         let drawn = draw(&(1..=10_000).map(|id| (id, marks)).collect(), &mut rng).len();
         assert!(expected.contains(&drawn), "{drawn} at a chance of {left_out_chance}");
     }

@@ -73,6 +73,8 @@ impl SpendingKey {
 mod tests {
     use iono_reader::chain::revert_failure;
 
+    use iono_error::KeyRefusal;
+
     use super::*;
 
     #[test]
