@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use iono_client::spending_keys::SpendingKey;
 use iono_client::store::DirectoryStore;
-use iono_client::{AddressBook, Error, ErrorContext, ErrorKind, Result, files};
+use iono_client::{AddressBook, Error, ErrorContext, ErrorKind, Result};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -209,7 +209,7 @@ impl Home {
         if !path.exists() {
             return Ok(Config::default());
         }
-        let text = files::read_text(&path, ErrorKind::Setup)?;
+        let text = iono_private_files::read_text(&path, ErrorKind::Setup)?;
         toml::from_str(&text).map_err(|error: toml::de::Error| {
             // The line itself is not shown: the URL of an RPC may contain a key.
             let line = error.span().map_or(1, |span| 1 + text[..span.start].matches('\n').count());
@@ -223,7 +223,7 @@ impl Home {
     /// Replaces the configuration.
     pub(crate) fn save(&self, config: &Config) -> Result<()> {
         let text = toml::to_string(config).or_fail(ErrorKind::Setup, "cannot write the configuration")?;
-        files::write_private(&self.config_file(), text.as_bytes())
+        iono_private_files::write_private(&self.config_file(), text.as_bytes())
     }
 }
 

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use alloy::primitives::{Address, hex};
 use alloy::signers::local::PrivateKeySigner;
 use iono_client::spending_keys::{Credential, SpendingKey};
-use iono_client::{Error, ErrorContext, ErrorKind, Result, files};
+use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use iono_identity::{Passphrase, PassphraseSource, keystore};
 use zeroize::Zeroizing;
 
@@ -123,7 +123,7 @@ pub(crate) fn passphrase_for_new(home: &Home, given: Option<&Path>) -> Result<(P
 /// Writes a random passphrase to a file.
 pub(crate) fn create_passphrase(path: &Path) -> Result<Passphrase> {
     let text = hex::encode(rand::random::<[u8; 32]>());
-    files::write_private(path, format!("{text}\n").as_bytes())?;
+    iono_private_files::write_private(path, format!("{text}\n").as_bytes())?;
     Ok(Passphrase::new(text))
 }
 
@@ -196,7 +196,7 @@ impl SecretVariables {
 pub(crate) fn save_credential(home: &Home, key: &SpendingKey, credential: &Credential) -> Result<PathBuf> {
     let path = home.spending_key_file(key);
     let line = Zeroizing::new(format!("{}\n", credential.reveal().as_str()));
-    files::write_private(&path, line.as_bytes())?;
+    iono_private_files::write_private(&path, line.as_bytes())?;
     Ok(path)
 }
 
@@ -243,7 +243,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::find(Some(dir.path())).unwrap();
         assert_eq!(choose(&home, None, None).unwrap_err().kind, ErrorKind::Setup);
-        let put = |name: &str| files::write_private(&key_file(&home, name).unwrap().path, b"{}").unwrap();
+        let put = |name: &str| {
+            iono_private_files::write_private(&key_file(&home, name).unwrap().path, b"{}").unwrap()
+        };
         put("one");
         assert_eq!(choose(&home, None, None).unwrap().name, "one");
         put("two");

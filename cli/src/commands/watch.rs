@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use iono_client::chain::load_book;
-use iono_client::{Error, ErrorKind, Result, files};
+use iono_client::{Error, ErrorKind, Result};
 use iono_watch::{
     Account, Destinations, Message, Outcome, Settings, ShellCommand, Timing, WEBHOOK_VARIABLE, Watcher,
     Webhook, WebhookFormat, state_file_in,
@@ -66,7 +66,7 @@ fn webhook(args: &Watch) -> Result<Option<Webhook>> {
             return Err(Error::new(ErrorKind::Usage, "--webhook-file takes a file, and not the URL itself")
                 .hint("other users can read a command's arguments, so write the URL into a file"));
         }
-        Some(path) => Some(files::read_text(path, ErrorKind::Setup)?),
+        Some(path) => Some(iono_private_files::read_text(path, ErrorKind::Setup)?),
         None => std::env::var_os(WEBHOOK_VARIABLE).map(|url| url.to_string_lossy().into_owned()),
     };
     if url.is_none() && args.webhook_format.is_some() {

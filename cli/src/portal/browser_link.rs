@@ -3,8 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use iono_client::files;
-
 use crate::context::Context;
 
 /// How long the file is kept for the browser to read it.
@@ -21,7 +19,7 @@ pub(crate) async fn open(context: &Context, link: &str) {
     }
     let file = context.home.portal_link();
     let page = format!("<!doctype html><meta http-equiv=\"refresh\" content=\"0;url={link}\">");
-    if files::write_private(&file, page.as_bytes()).is_err() {
+    if iono_private_files::write_private(&file, page.as_bytes()).is_err() {
         return;
     }
     if !open_file(file.clone()).await {

@@ -2,7 +2,7 @@
 
 use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{Address, B256, U256};
-use iono_client::token::Token;
+use iono_reader::token::Token;
 use iono_storage_api::{Channel, ChannelKey, Fund, FundView, PreciseAmount, TokenUnits};
 use iono_time::Timestamp;
 use iono_vault::{Price, Prices};

@@ -18,8 +18,8 @@ use std::sync::Arc;
 
 use alloy::primitives::U256;
 use anyhow::Result;
-use iono_functions::contract;
-use iono_functions::wire::{EndedCall, SignedCall, Statement, StatementRequest};
+use iono_function_protocol::contract;
+use iono_function_protocol::wire::{EndedCall, SignedCall, Statement, StatementRequest};
 use iono_lease_api::ApiError;
 use iono_rounds::{Account, Call, Report, recover};
 use parking_lot::Mutex;

@@ -10,9 +10,10 @@ use alloy::rpc::types::Filter;
 use alloy::sol_types::SolEvent as _;
 use anyhow::{Result, ensure};
 use iono_bindings::IFunctionBook::{IFunctionBookEvents as Event, Requested};
-use iono_functions::contract::from_request;
-use iono_functions::definition::MAX_CHAIN_BYTES;
-use iono_functions::wire::{self, NodeStatus};
+use iono_function_protocol::contract::from_request;
+use iono_function_protocol::definition::MAX_CHAIN_BYTES;
+use iono_function_protocol::wire;
+use iono_function_protocol::wire::NodeStatus;
 use iono_rounds::{Call, tolerated};
 use iono_runner_api::{CHECKPOINT_WRITES, Checkpoint, Position};
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use iono_bindings::IFunctionBook::{IFunctionBookEvents as Event, Posted, Requested};
-use iono_functions::contract;
+use iono_function_protocol::contract;
 use iono_rounds::{Kind, MAX_NODES, Packet, Signed};
 use iono_time::Timestamp;
 

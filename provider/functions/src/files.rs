@@ -2,7 +2,8 @@
 
 use alloy::primitives::Bytes;
 use anyhow::{Result, ensure};
-use iono_functions::wire::{self, NodeStatus, Request};
+use iono_function_protocol::wire;
+use iono_function_protocol::wire::{NodeStatus, Request};
 use iono_runner_api::{CHUNK_BYTES, File, Runner};
 
 use crate::peers::Peer;

@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_bindings::{FunctionTerms, IFunctionBook};
-use iono_functions::definition::Definition;
-use iono_functions::manifest::{replaceable_code, secrets_if_equal, shares_its_core};
-use iono_functions::standing::Standing;
+use iono_function_protocol::definition::Definition;
+use iono_function_protocol::manifest::{replaceable_code, secrets_if_equal, shares_its_core};
+use iono_function_protocol::standing::Standing;
 use iono_rounds::Call;
 use iono_time::Timestamp;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use iono_database::Change;
-use iono_functions::backlog::{MAX_ASKED, StatusRequest, StatusWithQueue};
-use iono_functions::wire::NodeStatus;
+use iono_function_protocol::queue::{MAX_ASKED, StatusRequest, StatusWithQueue};
+use iono_function_protocol::wire::NodeStatus;
 use iono_time::Timestamp;
 
 use crate::access::Access;

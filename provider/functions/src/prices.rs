@@ -7,7 +7,7 @@ use alloy::primitives::U256;
 use anyhow::{Context as _, Result};
 use iono_bindings::TokenWord;
 use iono_chain::{Rpc, measure_new_slot_gas};
-use iono_functions::gas::{GasPrice, NodeGas};
+use iono_function_protocol::gas::{GasPrice, NodeGas};
 use iono_host::node::HostNode;
 use iono_host::pricing::conversion::{native_price, with_current_price};
 use iono_primitives::TokenId;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use alloy::primitives::B256;
 use anyhow::Result;
 use iono_bindings::{FunctionVersion, GasQuote};
-use iono_functions::gas::{GasPrice, Meter};
+use iono_function_protocol::gas::{GasPrice, Meter};
 use parking_lot::Mutex;
 
 /// How long a quote is used while the gas price stays the same.

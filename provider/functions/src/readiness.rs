@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use iono_functions::wire::NodeStatus;
+use iono_function_protocol::wire::NodeStatus;
 use iono_lease_api::ApiError;
 use parking_lot::{Mutex, RwLock};
 

@@ -22,7 +22,7 @@ use std::time::Duration;
 use alloy::primitives::{Bytes, U256};
 use anyhow::Result;
 use iono_bindings::IFunctionBook;
-use iono_functions::contract;
+use iono_function_protocol::contract;
 use iono_rounds::{Account, quorum};
 use iono_time::Timestamp;
 

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::keccak256;
-use iono_functions::wire::{self, SignedCall};
+use iono_function_protocol::wire;
+use iono_function_protocol::wire::SignedCall;
 use iono_lease_api::ApiError;
 use iono_rounds::{Kind, recover};
 use iono_runner_api::MAX_BYTES;

@@ -252,7 +252,7 @@ async fn function_leases(context: &Context) -> Vec<FunctionLease> {
     let mut found = Vec::new();
     for id in running_leases(context) {
         if let Ok(Some(sent)) = context.host.manifests.get(id).await
-            && let Some(function) = iono_functions::manifest::function_of(sent.manifest())
+            && let Some(function) = iono_function_protocol::manifest::function_of(sent.manifest())
         {
             found.push(FunctionLease { id, function });
         }

@@ -17,9 +17,9 @@ mod timing;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use iono_functions::backlog::{MAX_ASKED, StatusRequest, StatusWithQueue};
-use iono_functions::definition::Definition;
-use iono_functions::wire;
+use iono_function_protocol::definition::Definition;
+use iono_function_protocol::queue::{MAX_ASKED, StatusRequest, StatusWithQueue};
+use iono_function_protocol::wire;
 
 use self::margins::Margins;
 use self::running::RunningCalls;

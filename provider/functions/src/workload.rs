@@ -3,8 +3,8 @@
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
-use iono_functions::manifest::RUNNER_SERVICE;
-use iono_functions::standing::FIRST_RATE;
+use iono_function_protocol::manifest::RUNNER_SERVICE;
+use iono_function_protocol::standing::FIRST_RATE;
 use iono_host::config::Functions;
 use iono_primitives::LeaseId;
 use iono_runner_api::{Connection, Connector, File, HostGate, PORT, Runner};

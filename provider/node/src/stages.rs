@@ -3,9 +3,9 @@
 use alloy::providers::DynProvider;
 use anyhow::Result;
 use iono_bindings::{AddressBook, pending_announcements};
-use iono_client::time::format_span;
 use iono_slots::{now, sleep_until};
 use iono_time::HOUR;
+use iono_time::format::format_span;
 
 /// Seconds between two looks at the chain. Checks begin only when licenses are sold and an era has ended.
 const LOOK_INTERVAL_SECONDS: u64 = HOUR;

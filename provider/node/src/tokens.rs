@@ -5,9 +5,9 @@ mod tests;
 
 use alloy::primitives::aliases::U48;
 use anyhow::{Context as _, Result};
-use iono_client::chain::Chain;
-use iono_client::token::Tokens;
 use iono_host::config::{AcceptedTokens, Config, MAX_TOKENS, TokenName};
+use iono_reader::chain::Chain;
+use iono_reader::token::Tokens;
 
 /// Reads the market's payment tokens.
 pub(crate) async fn of_market(config: &Config) -> Result<Tokens> {

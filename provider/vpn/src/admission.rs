@@ -4,8 +4,8 @@
 mod tests;
 
 use alloy::primitives::{B256, U256};
-use iono_client::token::Token;
 use iono_metered::{Code, ServiceError, cents, is_lasting};
+use iono_reader::token::Token;
 use iono_usage::Channel;
 
 use crate::config::ExitSettings;

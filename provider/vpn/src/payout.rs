@@ -3,9 +3,9 @@
 use alloy::primitives::{Address, U256};
 use anyhow::Result;
 use iono_bindings::{IClassRewards, IERC20, IEscrow};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::token::Token;
 use iono_metered::cents;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::token::Token;
 
 use crate::exit::Exit;
 

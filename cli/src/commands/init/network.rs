@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::Address;
 use iono_client::chain::load_book;
-use iono_client::{AddressBook, Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{AddressBook, Error, ErrorContext as _, ErrorKind, Result};
 use iono_launch::{Inspection, NetworkFile};
 use serde::Serialize;
 
@@ -103,7 +103,7 @@ async fn write(
     // The user may have changed a manifest that is there.
     let manifest = context.home.starter_manifest();
     if !manifest.exists() {
-        files::write_private(&manifest, file.starter_manifest().as_bytes())?;
+        iono_private_files::write_private(&manifest, file.starter_manifest().as_bytes())?;
     }
     let config = save_config(context, &address_book, wallet, token)?;
     Ok(Written { config, address_book, manifest, new_key })

@@ -11,7 +11,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use alloy::primitives::{Address, keccak256};
-use iono_private_files as files;
 use iono_reader::chain::{Chain, SentHash};
 use tokio::time::{Instant, sleep};
 
@@ -109,7 +108,7 @@ impl KeyFolder {
 
     pub(crate) fn note_mined(&self, block: u64) {
         if let Err(error) =
-            files::write_private(&self.path.join(LAST_BLOCK_FILE), block.to_string().as_bytes())
+            iono_private_files::write_private(&self.path.join(LAST_BLOCK_FILE), block.to_string().as_bytes())
         {
             tracing::debug!(%error, "the transaction's block is not noted");
         }
@@ -158,8 +157,8 @@ impl KeyFolder {
 
     fn open(&self, name: &str) -> Option<File> {
         // The cache around this folder is private too, and may not exist yet.
-        files::private_dir(self.path.parent()?).ok()?;
-        files::private_dir(&self.path).ok()?;
+        iono_private_files::private_dir(self.path.parent()?).ok()?;
+        iono_private_files::private_dir(&self.path).ok()?;
         OpenOptions::new().create(true).append(true).open(self.path.join(name)).ok()
     }
 }

@@ -14,7 +14,6 @@ use iono_manifest::{
     Project, PullPolicy, Secret, Severity, Surroundings, UNBUILT_IMAGE,
 };
 pub use iono_manifest::{Deployment, Diagnostic, EnvFile};
-use iono_private_files as files;
 
 pub use self::prepared::{Placement, PreparedManifest};
 use crate::client::Client;
@@ -341,7 +340,7 @@ fn read_text(path: &Path) -> Result<String> {
         return Err(Error::new(ErrorKind::Manifest, format!("{} is a folder", path.display()))
             .hint(format!("name the file, such as {}", path.join("compose.yaml").display())));
     }
-    let text = iono_manifest::decode_text(&files::read_bytes(path, ErrorKind::Manifest)?)
+    let text = iono_manifest::decode_text(&iono_private_files::read_bytes(path, ErrorKind::Manifest)?)
         .map_err(|found| invalid_manifest(path, &Diagnostics(vec![found])))?;
     if text.len() > MAX_FILE_BYTES {
         let size = text.len();

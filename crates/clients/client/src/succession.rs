@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use iono_error::{Error, ErrorKind, Result};
-use iono_private_files as files;
 use iono_reader::amount::{Amount, AmountOrAll};
 pub use iono_reader::succession::{READ_INTERVAL, Succession, SuccessionStatus, spon_of_market};
 use iono_transactor::tx::StepReceipt;
@@ -50,7 +49,7 @@ impl Client {
         let succession = self.chain().succession().await.ok()?;
         if let (None, Some(note)) = (succession, note) {
             // Without the note, the next command only reads again.
-            let _ = files::write_private(&note, b"");
+            let _ = iono_private_files::write_private(&note, b"");
         }
         succession
     }

@@ -11,7 +11,7 @@ use iono_bindings::{IERC20, ILimitOrders};
 use iono_client::chain::CallContext as _;
 use iono_client::token::Token;
 use iono_client::tx::{Sender, Step, StepReceipt};
-use iono_client::{Amount, Error, ErrorContext as _, ErrorKind, Result, allowance, files};
+use iono_client::{Amount, Error, ErrorContext as _, ErrorKind, Result, allowance};
 use serde::{Deserialize, Serialize};
 
 use self::amounts::OrderAmounts;
@@ -82,7 +82,7 @@ mod decimal {
 impl SignedOrder {
     /// Reads an order's file.
     pub fn read(path: &Path) -> Result<Self> {
-        let text = files::read_text(path, ErrorKind::Usage)?;
+        let text = iono_private_files::read_text(path, ErrorKind::Usage)?;
         Self::parse(&text).or_hint(
             ErrorKind::Usage,
             format_args!("{} is no order", path.display()),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use iono_client::manifest::{Diagnostic, EnvFile, format_findings};
-use iono_client::{Error, ErrorKind, Result, files};
+use iono_client::{Error, ErrorKind, Result};
 
 use crate::scripts::{SCRIPT_NAME, shell_command};
 
@@ -17,7 +17,7 @@ type Variables = BTreeMap<String, String>;
 /// is more likely a password with a `$`.
 pub fn read_env_file(path: &Path) -> Result<BTreeMap<String, String>> {
     let refusal = |found: &[Diagnostic]| Error::new(ErrorKind::Usage, format_findings(path, found));
-    let bytes = files::read_bytes(path, ErrorKind::Usage)?;
+    let bytes = iono_private_files::read_bytes(path, ErrorKind::Usage)?;
     let file = EnvFile::parse(&bytes, &|name| std::env::var(name).ok().filter(|_| may_be_read(name)))
         .map_err(|found| refusal(&[found]))?;
     if !file.warnings.is_empty() {

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::{Address, Bytes};
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 use serde::Deserialize;
 
 use crate::standard_json::Metadata;
@@ -124,6 +123,6 @@ pub(crate) fn read_arguments(book: &Path) -> Result<BTreeMap<Address, Bytes>> {
         return Ok(BTreeMap::new());
     }
     let doing = format!("cannot read {}", path.display());
-    let json = files::read_bytes(&path, ErrorKind::Setup)?;
+    let json = iono_private_files::read_bytes(&path, ErrorKind::Setup)?;
     serde_json::from_slice(&json).or_hint(ErrorKind::Setup, doing, "delete it")
 }

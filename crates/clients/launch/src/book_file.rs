@@ -4,7 +4,6 @@ use std::path::Path;
 
 use iono_bindings::AddressBook;
 use iono_error::{ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -25,7 +24,7 @@ pub fn write_network(path: &Path, network: &NetworkFile) -> Result<()> {
 /// Replaces a start block of 0 or a higher one, and keeps keys of later releases. Returns whether it did.
 pub fn set_start_block(path: &Path, block: u64) -> Result<bool> {
     let doing = format!("cannot read {}", path.display());
-    let text = files::read_bytes(path, ErrorKind::Setup)?;
+    let text = iono_private_files::read_bytes(path, ErrorKind::Setup)?;
     let mut book: Value = serde_json::from_slice(&text).or_fail(ErrorKind::Setup, &doing)?;
     let needs_correction = book["startBlock"].as_u64().is_some_and(|written| written == 0 || written > block);
     if !needs_correction {

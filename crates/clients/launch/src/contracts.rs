@@ -7,7 +7,6 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 
 use crate::artifacts::{Artifact, contracts_of};
 use crate::built_in::BuiltIn;
@@ -118,7 +117,9 @@ impl Contracts {
     pub(crate) fn source(&self, path: &str) -> Result<String> {
         match &self.location {
             Location::BuiltIn(built_in) => built_in.source(path),
-            Location::Checkout { root, .. } => files::read_text(&root.join(path), ErrorKind::Setup),
+            Location::Checkout { root, .. } => {
+                iono_private_files::read_text(&root.join(path), ErrorKind::Setup)
+            }
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 use iono_reader::chain::redacted;
 use reqwest::redirect::Policy;
 use url::Url;
@@ -21,7 +20,7 @@ enum Source {
 pub async fn find_network(typed: &str) -> Result<NetworkFile> {
     let (content, provenance, place) = match source_of(typed)? {
         Source::File(path) => {
-            let content = files::read_bytes(&path, ErrorKind::Setup);
+            let content = iono_private_files::read_bytes(&path, ErrorKind::Setup);
             let content = content.map_err(|failure| failure.hint("a network's URL begins with https://"))?;
             (content, Provenance::ThisMachine, path.display().to_string())
         }

@@ -10,7 +10,6 @@ use std::path::Path;
 use alloy::primitives::{Address, address};
 use iono_bindings::account_abstraction::{ITokenPaymaster, Paymaster};
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 use iono_reader::chain::{CallContext as _, Chain};
 use iono_reader::token::Tokens;
 use serde_json::{Map, Value, json};
@@ -54,7 +53,7 @@ pub async fn token_paymaster(chain: &Chain, address: Option<Address>, urls: &[Ur
 /// Replaces or removes the paymaster in an address book, and keeps keys of later releases.
 pub fn write_to_book(path: &Path, paymaster: Option<&Paymaster>) -> Result<()> {
     let doing = format!("cannot read {}", path.display());
-    let text = files::read_bytes(path, ErrorKind::Setup)?;
+    let text = iono_private_files::read_bytes(path, ErrorKind::Setup)?;
     let mut book: Map<String, Value> = serde_json::from_slice(&text).or_fail(ErrorKind::Setup, &doing)?;
     match paymaster {
         Some(paymaster) => book.insert(KEY_IN_BOOK.to_owned(), json!(paymaster)),

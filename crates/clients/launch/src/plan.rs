@@ -10,7 +10,6 @@ use iono_bindings::Stage;
 use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::parse_address;
-use iono_private_files as files;
 use serde::Deserialize;
 
 const EXAMPLE: &str = include_str!("../../../../deploy/network.toml");
@@ -186,7 +185,7 @@ impl Plan {
 
     /// Reads a file.
     pub fn read(path: &Path) -> Result<Self> {
-        let text = files::read_text(path, ErrorKind::Usage)?;
+        let text = iono_private_files::read_text(path, ErrorKind::Usage)?;
         // What is deployed with defaults by mistake cannot be changed.
         if text.parse::<toml::Table>().is_ok_and(|table| table.is_empty()) {
             return Err(Error::new(ErrorKind::Usage, format!("the plan {} is empty", path.display())));

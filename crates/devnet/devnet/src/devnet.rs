@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 use iono_tasks::Periodic;
 
 use crate::base_fee::BaseFee;
@@ -233,7 +232,7 @@ impl Devnet {
     /// Waits for the lock that a change of the devnet needs. Commands that change the devnet take turns. They lock the
     /// home, since the devnet's folder may be deleted.
     async fn wait_for_turn(&self, progress: &impl Fn(Progress<'_>)) -> Result<File> {
-        files::private_dir(&self.home)?;
+        iono_private_files::private_dir(&self.home)?;
         let cannot_lock = format!("cannot lock {}", self.home.display());
         let home = File::open(&self.home).or_fail(ErrorKind::Setup, &cannot_lock)?;
         let turn = if home.try_lock().is_ok() {
@@ -268,7 +267,7 @@ impl Devnet {
 
     /// Writes the state of a new devnet.
     async fn create(&self, chain_port: u16, stages: &[String]) -> Result<()> {
-        files::private_dir(self.folder.root())?;
+        iono_private_files::private_dir(self.folder.root())?;
         let write = |slot| {
             State { stages: stages.to_vec(), ..State::for_new_devnet(chain_port, slot) }.write(&self.folder)
         };

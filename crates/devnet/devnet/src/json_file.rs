@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use iono_error::{ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -12,7 +11,7 @@ pub(crate) fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>> {
     if !path.exists() {
         return Ok(None);
     }
-    let bytes = files::read_bytes(path, ErrorKind::Setup)?;
+    let bytes = iono_private_files::read_bytes(path, ErrorKind::Setup)?;
     serde_json::from_slice(&bytes).or_hint(
         ErrorKind::Setup,
         format_args!("{} is damaged", path.display()),

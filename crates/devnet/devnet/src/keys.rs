@@ -5,7 +5,6 @@ use std::path::Path;
 use alloy::primitives::{Address, hex};
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_identity::{Passphrase, keystore};
-use iono_private_files as files;
 
 /// The account of the key `NAME.json` in a folder. If the key is missing, it is made, with `NAME.passphrase`.
 pub(crate) async fn ensure(folder: &Path, name: &str) -> Result<Address> {
@@ -18,11 +17,11 @@ pub(crate) async fn ensure_at(key_file: &Path, passphrase_file: &Path) -> Result
         return account_of(key_file);
     }
     if let Some(folder) = key_file.parent() {
-        files::private_dir(folder)?;
+        iono_private_files::private_dir(folder)?;
     }
     // The passphrase is written first, so that an interruption leaves no key without one.
     let passphrase = hex::encode(rand::random::<[u8; 32]>());
-    files::write_private(passphrase_file, passphrase.as_bytes())?;
+    iono_private_files::write_private(passphrase_file, passphrase.as_bytes())?;
     let key = keystore::create(key_file, &Passphrase::new(passphrase)).await;
     Ok(key.or_fail(ErrorKind::Setup, "cannot make a key")?.address())
 }

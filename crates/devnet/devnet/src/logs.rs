@@ -5,7 +5,6 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_private_files as files;
 use serde::Serialize;
 
 use crate::folder::Folder;
@@ -81,7 +80,7 @@ impl Logs {
 
 /// Opens a log for a program's output.
 pub(crate) fn append_to(folder: &Folder, name: &str) -> Result<File> {
-    files::private_dir(&folder.logs())?;
+    iono_private_files::private_dir(&folder.logs())?;
     let path = folder.log(name);
     let file = OpenOptions::new().create(true).append(true).open(&path);
     file.or_fail(ErrorKind::Setup, format_args!("cannot write {}", path.display()))

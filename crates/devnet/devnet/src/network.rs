@@ -8,7 +8,6 @@ use iono_bindings::AddressBook;
 use iono_error::{Error, ErrorKind, Result};
 use iono_presets::{Program, Settings, Setup};
 use iono_primitives::ProviderId;
-use iono_private_files as files;
 
 use crate::chain::{Rpc, rpc_url, websocket_url};
 use crate::daemon::Daemon;
@@ -135,7 +134,7 @@ impl Network {
         let config_file = self.folder.config_file(name);
         // A provider reads its file again whenever that is written.
         if std::fs::read_to_string(&config_file).ok().as_ref() != Some(&config) {
-            files::write_private(&config_file, config.as_bytes())?;
+            iono_private_files::write_private(&config_file, config.as_bytes())?;
         }
         let clock_offset_file = self.folder.clock_offset();
         Ok(Daemon { program, name: name.to_owned(), config_file, config, telemetry_port, clock_offset_file })

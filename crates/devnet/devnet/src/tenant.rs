@@ -6,7 +6,6 @@ use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{IDevDollar, IPaymentTokens};
 use iono_error::Result;
-use iono_private_files as files;
 
 use crate::chain::rpc_url;
 use crate::folder::Folder;
@@ -49,7 +48,7 @@ pub(crate) async fn set_up(network: &Network, services: &Services) -> Result<()>
         address_book = quoted(&folder.address_book()),
         keystore = quoted(&key_file(folder)),
     );
-    files::write_private(&config_file(folder), config.as_bytes())
+    iono_private_files::write_private(&config_file(folder), config.as_bytes())
 }
 
 pub(crate) async fn give_first_dollars(network: &Network) -> Result<()> {

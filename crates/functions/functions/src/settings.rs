@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use alloy::dyn_abi::DynSolType;
 use alloy::json_abi::Event;
 use alloy::primitives::{Address, keccak256};
-use iono_client::{Error, ErrorKind, Result, files};
+use iono_client::{Error, ErrorKind, Result};
 use iono_function_protocol::definition::Topics;
 use iono_function_protocol::trigger::Trigger;
 use iono_primitives::money::parse_decimal;
@@ -116,7 +116,7 @@ impl Settings {
     /// Reads a file in UTF-8 or UTF-16.
     pub(crate) fn read(path: &Path) -> Result<Self> {
         let wrong = |why: String| Error::new(ErrorKind::Manifest, format!("{}: {why}", path.display()));
-        let text = iono_manifest::decode_text(&files::read_bytes(path, ErrorKind::Manifest)?);
+        let text = iono_manifest::decode_text(&iono_private_files::read_bytes(path, ErrorKind::Manifest)?);
         let text = text.map_err(|found| wrong(found.message))?;
         let options = serde_saphyr::options! { with_snippet: false };
         let mut settings: Self = serde_saphyr::from_str_with_options(&text, options)

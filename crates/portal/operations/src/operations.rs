@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use iono_client::token::Token;
-use iono_client::{Address, Client, Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Address, Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_jobs::JobStore;
 use iono_storage::Access;
 use parking_lot::Mutex;
@@ -113,7 +113,7 @@ impl Operations {
         let token_of_key = client.chosen_spending_key().await?.map(|key| key.token().id.to_string());
         let token = client.pick_token(&tokens, settings.payment_token.or(token_of_key.as_deref()))?.clone();
         let limit = Limit::new(token.clone(), token.parse(settings.limit)?);
-        files::private_dir(&settings.folder)?;
+        iono_private_files::private_dir(&settings.folder)?;
         Ok(Arc::new(Self {
             client,
             token,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_tasks::Backoff;
 use iono_time::unix_now;
 
@@ -107,11 +107,11 @@ impl Folder {
         let path = self.path.join(name);
         let exists =
             path.try_exists().or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
-        exists.then(|| files::read_bytes(&path, ErrorKind::Setup)).transpose()
+        exists.then(|| iono_private_files::read_bytes(&path, ErrorKind::Setup)).transpose()
     }
 
     pub(crate) fn write(&self, name: &str, content: &[u8]) -> Result<()> {
-        files::write_private(&self.path.join(name), content)
+        iono_private_files::write_private(&self.path.join(name), content)
     }
 
     pub(crate) fn remove_file(&self, name: &str) -> Result<()> {
@@ -196,7 +196,7 @@ impl Folder {
 /// Creates and locks a file. Returns `None` if another process keeps it locked.
 async fn lock(path: &Path) -> Result<Option<FolderLock>> {
     if let Some(folder) = path.parent() {
-        files::private_dir(folder)?;
+        iono_private_files::private_dir(folder)?;
     }
     let failure = format!("cannot lock {}", path.display());
     let file = OpenOptions::new().create(true).append(true).open(path).or_fail(ErrorKind::Setup, &failure)?;

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{ErrorContext as _, ErrorKind, Result};
 
 use crate::description::Description;
 use crate::folder::{Folder, SIGNER_FILE, STATE_FILE};
@@ -47,7 +47,7 @@ impl Relocation {
     pub fn stage(&self, present: &Description, staged: &Description) -> Result<()> {
         self.files.write(FORMER_FILE, &present.to_json())?;
         let staging = self.staging(&present.name)?;
-        files::private_dir(&staging.images())?;
+        iono_private_files::private_dir(&staging.images())?;
         link_files(&self.service.images(), &staging.images())
             .or_fail(ErrorKind::Setup, "cannot share the service's images")?;
         staging.write_description(staged)
@@ -87,7 +87,7 @@ impl Relocation {
             return Ok(None);
         }
         let staging = self.staging(&next.name)?;
-        let signer = files::read_bytes(&staging.path().join(SIGNER_FILE), ErrorKind::Setup)?;
+        let signer = iono_private_files::read_bytes(&staging.path().join(SIGNER_FILE), ErrorKind::Setup)?;
         match staging.read(STATE_FILE)? {
             Some(state) => self.service.write(STATE_FILE, &state)?,
             None => self.service.remove_file(STATE_FILE)?,

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use alloy::primitives::{Address, B256, Keccak256};
 use iono_client::spending_keys::GasMoney;
-use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result, files};
+use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
 use zeroize::Zeroizing;
 
 use crate::service_key::ServiceKey;
@@ -29,7 +29,7 @@ impl SignerSecret {
 
     /// Reads a file with what [`SignerSecret::to_hex`] gives.
     pub(crate) fn read(path: &Path) -> Result<Self> {
-        let text = Zeroizing::new(files::read_text(path, ErrorKind::Setup)?);
+        let text = Zeroizing::new(iono_private_files::read_text(path, ErrorKind::Setup)?);
         text.trim().parse().map(Self).map_err(|_| {
             Error::new(ErrorKind::Setup, format!("{} has no signer's secret", path.display()))
                 .hint("`iono service up` writes it again")

@@ -8,7 +8,7 @@
 use std::path::PathBuf;
 
 use async_trait::async_trait;
-use iono_client::{Error, ErrorKind, PrivateKeySigner, Result, files};
+use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
 use iono_controller::folder::DESCRIPTION_FILE;
 use iono_controller::{Control, Description, Folder, Status};
 use tokio::sync::Mutex;
@@ -58,7 +58,7 @@ impl OwnedHost {
             );
         }
         let description = Description::from_json(&file)?;
-        files::write_private(&self.copy_file, &file)?;
+        iono_private_files::write_private(&self.copy_file, &file)?;
         Ok((description, fields))
     }
 
@@ -77,7 +77,7 @@ impl OwnedHost {
         let sealed = self.seal.close(&description.to_json(), &SealedFields::after(history, manifest.clone()));
         self.host.volume.write(DESCRIPTION_FILE, &sealed).await.map_err(|error| self.unreachable(error))?;
         // This comes last, so that the copy is never newer than what an honest host has.
-        files::write_private(&self.copy_file, &sealed)
+        iono_private_files::write_private(&self.copy_file, &sealed)
     }
 
     /// The description that this machine has seen last. Another machine may have changed the service since.
@@ -93,7 +93,10 @@ impl OwnedHost {
     }
 
     fn read_copy(&self) -> Result<Option<Vec<u8>>> {
-        self.copy_file.exists().then(|| files::read_bytes(&self.copy_file, ErrorKind::Setup)).transpose()
+        self.copy_file
+            .exists()
+            .then(|| iono_private_files::read_bytes(&self.copy_file, ErrorKind::Setup))
+            .transpose()
     }
 
     fn distrust(&self, fault: &str) -> Error {

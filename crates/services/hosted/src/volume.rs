@@ -4,9 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
-use iono_client::files::{self, MAX_FILE};
 use iono_client::lease::{FilePath, Replica, ShellOutput};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Lease, Result};
+use iono_private_files::MAX_FILE;
 use tokio::sync::OnceCell;
 
 use crate::manifest::{FOLDER, SERVICE};
@@ -75,7 +75,7 @@ impl Volume {
     pub(crate) async fn write(&self, name: &str, content: &[u8]) -> Result<()> {
         let folder = tempfile::tempdir().or_fail(ErrorKind::Setup, "cannot make a temporary folder")?;
         let file = folder.path().join(name);
-        files::write_private(&file, content)?;
+        iono_private_files::write_private(&file, content)?;
         self.upload(&file, "").await
     }
 

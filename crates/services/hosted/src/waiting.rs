@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::http::StatusCode;
-use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_controller::Folder;
 use iono_controller::folder::DESCRIPTION_FILE;
 use iono_http::{ConnectionLimits, Http1, Protocol, Server};
@@ -21,7 +21,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
 /// since a lease whose port is silent counts as one that has failed to start.
 pub async fn wait_for_delivery(folder: &Folder) -> Result<()> {
     // A copy into a container needs the folders to exist.
-    files::private_dir(&folder.images())?;
+    iono_private_files::private_dir(&folder.images())?;
     let description = folder.path().join(DESCRIPTION_FILE);
     if description.exists() {
         return Ok(());

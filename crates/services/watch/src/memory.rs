@@ -6,7 +6,7 @@ use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_health::Tracker;
 use serde::{Deserialize, Serialize};
 
@@ -36,7 +36,7 @@ pub(crate) struct MemoryFile {
 impl MemoryFile {
     pub(crate) fn open(path: &Path) -> Result<Self> {
         if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
-            files::private_dir(folder)?;
+            iono_private_files::private_dir(folder)?;
         }
         // Each write replaces the file itself, and a lock would stay with the old one.
         let lock_path = path.with_added_extension("lock");
@@ -67,7 +67,7 @@ impl MemoryFile {
 
     pub(crate) fn write(&self, memory: &Memory) -> Result<()> {
         let bytes = serde_json::to_vec(memory).or_fail(ErrorKind::Failed, "cannot write JSON")?;
-        files::write_private(&self.path, &bytes)
+        iono_private_files::write_private(&self.path, &bytes)
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_tasks::Periodic;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
@@ -46,12 +46,12 @@ impl Certificate {
 }
 
 fn read_config(chain_file: &Path, key_file: &Path) -> Result<Arc<ServerConfig>> {
-    let chain = files::read_bytes(chain_file, ErrorKind::Setup)?;
+    let chain = iono_private_files::read_bytes(chain_file, ErrorKind::Setup)?;
     let chain: Option<Vec<_>> = CertificateDer::pem_slice_iter(&chain).map(Result::ok).collect();
     let chain =
         chain.filter(|chain| !chain.is_empty()).ok_or_else(|| lacks(chain_file, "certificate in PEM"))?;
     // The parser's own message may quote a line of the key.
-    let key = PrivateKeyDer::from_pem_slice(&files::read_bytes(key_file, ErrorKind::Setup)?);
+    let key = PrivateKeyDer::from_pem_slice(&iono_private_files::read_bytes(key_file, ErrorKind::Setup)?);
     let key = key.map_err(|_| lacks(key_file, "private key in PEM without a passphrase"))?;
 
     let builder = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));

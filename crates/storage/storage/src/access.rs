@@ -171,7 +171,7 @@ impl CredentialAccess {
         let fund = market.fund(id).await?;
         let keys = Arc::new(self.keys());
         let cache = self.cache_folder(&keys);
-        iono_client::files::private_dir(&cache)?;
+        iono_private_files::private_dir(&cache)?;
         let index = Index::open(&cache, Arc::clone(&keys)).await.or_hint(
             ErrorKind::Setup,
             format_args!("cannot open the cache in {}", cache.display()),

@@ -35,7 +35,7 @@ impl History {
     pub(crate) fn write(&self, seen: &Seen) -> Result<()> {
         // The folder may have been deleted while the vault is open.
         if let Some(folder) = self.path.parent() {
-            iono_client::files::private_dir(folder)?;
+            iono_private_files::private_dir(folder)?;
         }
         iono_files::replace(&self.path, iono_files::OWNER_ONLY, &encode(seen))
             .or_fail(ErrorKind::Setup, format_args!("cannot write {}", self.path.display()))

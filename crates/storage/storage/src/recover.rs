@@ -105,7 +105,7 @@ async fn delete_cache(access: &CredentialAccess, is_forced: bool) -> Result<()> 
     let fund = access.market()?.fund(access.credential.vault()).await?;
     let keys = access.keys();
     let cache = access.cache_folder(&keys);
-    iono_client::files::private_dir(&cache)?;
+    iono_private_files::private_dir(&cache)?;
     let history = History::beside(&cache);
     // A damaged cache is the usual reason to recover, so a failure to read it is no error. The index stays open until
     // it is deleted: the last process to close it removes its log by name, and could hit the log of the new one.

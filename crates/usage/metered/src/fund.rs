@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 
-use iono_client::token::Token;
+use iono_reader::token::Token;
 use iono_records::{Channel, Fund, FundState, TokenRate, TokenUnits};
 use iono_time::Timestamp;
 

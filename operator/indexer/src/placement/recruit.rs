@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use alloy::primitives::{Address, U256};
 use futures::future::join_all;
-use iono_client::chain::CallContext as _;
-use iono_client::providers::Provider;
 use iono_primitives::ProviderId;
+use iono_reader::chain::CallContext as _;
+use iono_reader::providers::Provider;
 use iono_storage_api::{Code, FundView, Holder, STORAGE, ServiceError};
 use iono_storage_rules::holders::recruit::{Candidate, draw, is_usable, may_join};
 use iono_storage_rules::holders::{Choice, Member, MemberMap};

@@ -5,8 +5,8 @@
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::FunctionVersion;
-use iono_functions::contract::{max_share, with_owner_fee};
-use iono_functions::wire;
+use iono_function_protocol::contract::{max_share, with_owner_fee};
+use iono_function_protocol::wire;
 use iono_lease_api::ApiError;
 
 use super::budget::Budget;

@@ -7,7 +7,7 @@ use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use anyhow::Result;
 use futures::future::try_join_all;
-use iono_functions::contract;
+use iono_function_protocol::contract;
 use iono_rounds::{Account, Call, Kind};
 use parking_lot::Mutex;
 

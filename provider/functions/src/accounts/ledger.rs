@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use alloy::primitives::U256;
-use iono_functions::wire::vouched;
+use iono_function_protocol::wire::vouched;
 use iono_rounds::{Account, Call, Signature};
 use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};

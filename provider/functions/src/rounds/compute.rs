@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_functions::definition::{Code, Definition};
+use iono_function_protocol::definition::{Code, Definition};
 use iono_rounds::NodeResult;
 
 use super::job::{Job, Origin};

@@ -13,7 +13,7 @@ use alloy::primitives::{B256, U256};
 use alloy::sol_types::SolCall;
 use anyhow::{Result, bail, ensure};
 use iono_bindings::{IArbiter, IFunctionBook, IFunctionJudge, SignedReveal};
-use iono_functions::contract;
+use iono_function_protocol::contract;
 use iono_rounds::{Body, Call, Kind, NodeSet, Outcome, Round, Signed, quorum};
 use iono_time::Timestamp;
 use parking_lot::Mutex;

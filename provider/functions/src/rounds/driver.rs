@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use anyhow::Result;
-use iono_functions::wire::{Item, SignedCall};
+use iono_function_protocol::wire::{Item, SignedCall};
 use iono_rounds::{Action, Body, Call, Kind, Outcome, Packet, Round, Setup, Signed};
 use iono_telemetry::fail_point;
 use tokio::sync::watch;

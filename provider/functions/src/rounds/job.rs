@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use alloy::primitives::{B256, Bytes};
-use iono_functions::wire::SignedCall;
+use iono_function_protocol::wire::SignedCall;
 use iono_rounds::Call;
 use parking_lot::Mutex;
 use tokio::sync::OwnedSemaphorePermit;

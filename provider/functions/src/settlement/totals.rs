@@ -12,7 +12,8 @@ use std::sync::Arc;
 use alloy::primitives::{B256, U256};
 use anyhow::{Result, bail};
 use futures::future::join_all;
-use iono_functions::wire::{self, Request, Statement, StatementRequest, vouched};
+use iono_function_protocol::wire;
+use iono_function_protocol::wire::{Request, Statement, StatementRequest, vouched};
 use iono_rounds::{Account, Signature, Signatures, quorum, recover, sign};
 
 use crate::accounts::Accounts;

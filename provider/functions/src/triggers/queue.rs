@@ -10,8 +10,8 @@
 use std::collections::{HashMap, HashSet};
 
 use alloy::primitives::{B256, Bytes};
-use iono_functions::backlog::{DropReason, DroppedTriggers, QueueReport};
-use iono_functions::definition::MAX_CHAIN_BYTES;
+use iono_function_protocol::definition::MAX_CHAIN_BYTES;
+use iono_function_protocol::queue::{DropReason, DroppedTriggers, QueueReport};
 use iono_rounds::tolerated;
 use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use alloy::primitives::{Address, keccak256};
 use anyhow::Result;
-use iono_functions::contract;
+use iono_function_protocol::contract;
 use iono_rounds::{Account, Call, Kind};
 
 use super::firing::Firing;

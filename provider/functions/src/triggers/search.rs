@@ -12,9 +12,9 @@ use anyhow::{Context as _, Result};
 use futures::future::try_join_all;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_chain::{LogReader, MAX_REST};
-use iono_functions::database::Query;
-use iono_functions::definition::{FullDefinition, Topics};
-use iono_functions::trigger::{Schedule, Trigger, draw};
+use iono_function_protocol::definition::{FullDefinition, Topics};
+use iono_function_protocol::query::Query;
+use iono_function_protocol::trigger::{Schedule, Trigger, draw};
 use iono_rounds::Call;
 use iono_time::Timestamp;
 

@@ -3,7 +3,7 @@
 use alloy::primitives::B256;
 use anyhow::Result;
 use iono_database::{Change, SharedStore};
-use iono_functions::backlog::QueueReport;
+use iono_function_protocol::queue::QueueReport;
 use parking_lot::{Mutex, MutexGuard};
 
 use super::queue::{Entry, Progress, Queue};

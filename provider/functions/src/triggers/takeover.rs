@@ -10,9 +10,9 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use anyhow::{Result, ensure};
 use iono_bindings::FunctionVersion;
-use iono_functions::backlog::{MAX_ASKED, QueueReport, StatusRequest, StatusWithQueue};
-use iono_functions::contract::is_current;
-use iono_functions::wire;
+use iono_function_protocol::contract::is_current;
+use iono_function_protocol::queue::{MAX_ASKED, QueueReport, StatusRequest, StatusWithQueue};
+use iono_function_protocol::wire;
 use iono_rounds::{quorum, tolerated};
 use iono_time::Timestamp;
 

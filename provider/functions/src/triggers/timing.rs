@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_functions::backlog::DropReason;
+use iono_function_protocol::queue::DropReason;
 use iono_time::{Timestamp, days};
 
 use super::firing::{Cause, Firing};

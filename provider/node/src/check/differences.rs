@@ -4,10 +4,10 @@
 use std::time::{Duration, Instant};
 
 use iono_bindings::TokenWord;
-use iono_client::token::Tokens;
 use iono_host::config::Engine;
 use iono_host::node::HostNode;
 use iono_primitives::Attributes;
+use iono_reader::token::Tokens;
 use iono_tasks::Periodic;
 
 use super::registry;

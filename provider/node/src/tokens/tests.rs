@@ -1,5 +1,5 @@
 use alloy::primitives::Address;
-use iono_client::token::Token;
+use iono_reader::token::Token;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 use alloy::primitives::Address;
 use alloy::primitives::aliases::U160;
-use iono_client::token::Token;
+use iono_reader::token::Token;
 use iono_storage_api::{Channel, ChannelKey, Fund};
 use iono_time::Timestamp;
 

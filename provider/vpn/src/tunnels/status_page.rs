@@ -16,8 +16,8 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse as _, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
-use iono_client::size::format_bytes;
 use iono_http::{Connection, Http1, Protocol, Server};
+use iono_primitives::size::format_bytes;
 use iono_vpn::wire::{STATUS_PAGE, Usage};
 
 use super::addresses::number_of;

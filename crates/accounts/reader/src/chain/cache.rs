@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, keccak256};
 use alloy::providers::{DynProvider, Provider as _};
-use iono_private_files as files;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -83,7 +82,7 @@ impl Cache {
 
     pub(super) fn save(file: &Path, anchor: Anchor, data: &impl Serialize) {
         let bytes = serde_json::to_vec(&Entry { anchor, data }).unwrap_or_default();
-        if let Err(error) = files::write_private(file, &bytes) {
+        if let Err(error) = iono_private_files::write_private(file, &bytes) {
             tracing::debug!(%error, "the cache is not written");
         }
     }

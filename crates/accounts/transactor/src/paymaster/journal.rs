@@ -5,7 +5,6 @@
 
 use alloy::primitives::B256;
 use iono_error::ErrorKind;
-use iono_private_files as files;
 use iono_time::DAY;
 use serde::{Deserialize, Serialize};
 
@@ -46,8 +45,8 @@ impl SignedOperation {
 impl Journal {
     /// Takes the state that a key's folder has, if that can be read.
     pub(crate) fn reload(&mut self, folder: Option<&KeyFolder>) {
-        let bytes =
-            folder.and_then(|folder| files::read_bytes(&folder.journal_file(), ErrorKind::Setup).ok());
+        let bytes = folder
+            .and_then(|folder| iono_private_files::read_bytes(&folder.journal_file(), ErrorKind::Setup).ok());
         if let Some(stored) = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()) {
             *self = stored;
         }
@@ -56,7 +55,7 @@ impl Journal {
     /// A full disk must not keep a key from closing its leases, so a failure is only logged.
     pub(super) fn save(&self, folder: &KeyFolder) {
         let bytes = serde_json::to_vec(self).unwrap_or_default();
-        if let Err(error) = files::write_private(&folder.journal_file(), &bytes) {
+        if let Err(error) = iono_private_files::write_private(&folder.journal_file(), &bytes) {
             tracing::warn!(%error, "the journal of user operations is not saved");
             // An outdated file would replace what this process knows.
             let _ = std::fs::remove_file(folder.journal_file());

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_manifest::{Addition, Build, BuildBase, Dockerfile};
-use iono_private_files as files;
 use serde_json::json;
 use tokio::process::Command;
 
@@ -131,11 +130,13 @@ fn copies_everything(dockerfile: &Dockerfile) -> bool {
     if dockerfile.context.join(".dockerignore").exists() || Path::new(&own_rules).exists() {
         return false;
     }
-    files::read_text(&dockerfile.path, ErrorKind::Setup).unwrap_or_default().lines().any(|line| {
-        let line = line.to_ascii_lowercase();
-        let words: Vec<&str> = line.split_whitespace().filter(|word| !word.starts_with("--")).collect();
-        matches!(words[..], ["copy" | "add", "." | "./", ..]) && !line.contains("--from=")
-    })
+    iono_private_files::read_text(&dockerfile.path, ErrorKind::Setup).unwrap_or_default().lines().any(
+        |line| {
+            let line = line.to_ascii_lowercase();
+            let words: Vec<&str> = line.split_whitespace().filter(|word| !word.starts_with("--")).collect();
+            matches!(words[..], ["copy" | "add", "." | "./", ..]) && !line.contains("--from=")
+        },
+    )
 }
 
 /// Writes into an empty folder the Dockerfile that applies an addition to an image. `owner` is an option of `COPY`.

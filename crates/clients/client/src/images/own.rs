@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_manifest::{BlobDigest, LeaseManifest};
-use iono_private_files as files;
 use serde_json::Value;
 
 use super::destination::platform_or_usual;
@@ -174,23 +173,23 @@ fn has_variants(inspected: &Value) -> bool {
 fn file_for_blobs(client: &Client) -> Result<File> {
     // The system's temporary folder may be in memory.
     let folder = client.cache().map_or_else(std::env::temp_dir, PathBuf::from);
-    files::private_dir(&folder)?;
+    iono_private_files::private_dir(&folder)?;
     tempfile::tempfile_in(&folder).or_fail(ErrorKind::Setup, format!("cannot write in {}", folder.display()))
 }
 
 /// Caches an image's configuration and sizes.
 fn keep(client: &Client, export: Export) -> Result<Arc<Export>> {
     if let Some(file) = cache_file(client, export.configuration.digest, CONFIGURATION_FILE) {
-        files::write_private(&file, &export.configuration.bytes)?;
+        iono_private_files::write_private(&file, &export.configuration.bytes)?;
     }
     if let Some(file) = cache_file(client, export.configuration.digest, SIZES_FILE) {
-        files::write_private(&file, serde_json::json!(export.sizes()).to_string().as_bytes())?;
+        iono_private_files::write_private(&file, serde_json::json!(export.sizes()).to_string().as_bytes())?;
     }
     Ok(Arc::new(export))
 }
 
 fn cached(client: &Client, image: BlobDigest, ending: &str) -> Option<Vec<u8>> {
-    files::read_bytes(&cache_file(client, image, ending)?, ErrorKind::Setup).ok()
+    iono_private_files::read_bytes(&cache_file(client, image, ending)?, ErrorKind::Setup).ok()
 }
 
 fn cache_file(client: &Client, image: BlobDigest, ending: &str) -> Option<PathBuf> {
@@ -220,7 +219,7 @@ impl Client {
             return Ok(());
         }
         let exported = export(self, digest).await?;
-        files::private_dir(image_folder)?;
+        iono_private_files::private_dir(image_folder)?;
         let failure = format!("cannot write {}", path.display());
         let write =
             move || iono_files::replace_with(&path, iono_files::OWNER_ONLY, |file| exported.write(file));

@@ -6,7 +6,6 @@ use alloy::primitives::B256;
 use async_trait::async_trait;
 use iono_error::{Error, ErrorContext, ErrorKind, Result};
 use iono_identity::ClientIdentity;
-use iono_private_files as files;
 
 use super::Store;
 use super::record::DeploymentRecord;
@@ -46,7 +45,7 @@ impl Store for DirectoryStore {
         if !path.is_file() {
             return Ok(None);
         }
-        let text = files::read_text(&path, ErrorKind::Setup)?;
+        let text = iono_private_files::read_text(&path, ErrorKind::Setup)?;
         // The parser's message may quote the file, which contains secrets, so only the position is shown.
         let damaged = |error: serde_json::Error| {
             let place = format!("line {}, column {}", error.line(), error.column());
@@ -76,7 +75,7 @@ impl Store for DirectoryStore {
     async fn save_deployment(&self, record: &DeploymentRecord) -> Result<()> {
         let text =
             serde_json::to_vec_pretty(record).or_fail(ErrorKind::Failed, "cannot write the lease's file")?;
-        files::write_private(&self.deployment_path(record.hash), &text)
+        iono_private_files::write_private(&self.deployment_path(record.hash), &text)
     }
 
     async fn remove_deployment(&self, hash: B256) -> Result<()> {
@@ -89,7 +88,7 @@ impl Store for DirectoryStore {
         if !path.is_file() {
             return Ok(None);
         }
-        serde_json::from_str(&files::read_text(&path, ErrorKind::Setup)?).or_hint(
+        serde_json::from_str(&iono_private_files::read_text(&path, ErrorKind::Setup)?).or_hint(
             ErrorKind::Setup,
             format_args!("{} is damaged", path.display()),
             "remove it, and run `iono extend LEASE --renew` once the lease runs",
@@ -100,7 +99,7 @@ impl Store for DirectoryStore {
         let path = self.renewal_path(hash);
         let Some(plan) = plan else { return remove_if_present(&path) };
         let text = serde_json::to_vec(plan).or_fail(ErrorKind::Failed, "cannot write the lease's file")?;
-        files::write_private(&path, &text)
+        iono_private_files::write_private(&path, &text)
     }
 
     async fn certificate(&self, name: &str) -> Result<Option<ClientIdentity>> {
@@ -143,7 +142,11 @@ mod tests {
     async fn a_damaged_file_is_named_without_what_is_in_it() {
         let dir = tempfile::tempdir().unwrap();
         let store = DirectoryStore::new(dir.path());
-        files::write_private(&store.deployment_path(B256::ZERO), b"{\n\"chain_id\": \"hunter2\"}").unwrap();
+        iono_private_files::write_private(
+            &store.deployment_path(B256::ZERO),
+            b"{\n\"chain_id\": \"hunter2\"}",
+        )
+        .unwrap();
         let failure = store.deployment(B256::ZERO).await.err().unwrap();
         assert!(failure.message.contains("line 2") && !failure.message.contains("hunter2"), "{failure}");
     }

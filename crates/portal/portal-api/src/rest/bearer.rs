@@ -7,7 +7,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use iono_client::{Error, ErrorKind, Result, files};
+use iono_client::{Error, ErrorKind, Result};
 
 use crate::handler_error::HandlerError;
 
@@ -32,9 +32,9 @@ impl BearerToken {
     /// Reads the token from a file, which gets a random one if it is missing.
     pub(super) fn load_or_create(file: &Path) -> Result<Self> {
         if !file.exists() {
-            files::write_private(file, format!("{}\n", random_token()).as_bytes())?;
+            iono_private_files::write_private(file, format!("{}\n", random_token()).as_bytes())?;
         }
-        let text = files::read_text(file, ErrorKind::Setup)?;
+        let text = iono_private_files::read_text(file, ErrorKind::Setup)?;
         let token = text.trim();
         if token.len() < MIN_TOKEN_BYTES {
             let why = format!("the token in {} has fewer than {MIN_TOKEN_BYTES} characters", file.display());

@@ -13,7 +13,7 @@ use alloy::primitives::{B256, Keccak256, keccak256};
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_tasks::Periodic;
 use iono_time::{DAY, HOUR};
 use serde::{Deserialize, Serialize};
@@ -69,7 +69,7 @@ pub(super) struct Repeats {
 
 impl Repeats {
     pub(super) fn open(folder: PathBuf) -> Result<Self> {
-        files::private_dir(&folder)?;
+        iono_private_files::private_dir(&folder)?;
         Ok(Self { folder })
     }
 

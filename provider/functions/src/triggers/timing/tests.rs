@@ -1,4 +1,4 @@
-use iono_functions::backlog::DropReason::{Overtaken, Removed, WaitedTooLong};
+use iono_function_protocol::queue::DropReason::{Overtaken, Removed, WaitedTooLong};
 use iono_time::DAY;
 
 use super::TriggerDecision::{Drop, LeaveToOtherVersion, Run};
