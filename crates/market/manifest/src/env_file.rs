@@ -73,6 +73,8 @@ impl EnvFile {
         Ok(file)
     }
 
+    /// Fills in the variables that `template` refers to, and stores the result under `name`. A variable of the tenant's
+    /// environment takes precedence over one from an earlier line of the file.
     fn set(
         &mut self,
         name: &str,
@@ -111,7 +113,8 @@ fn without_comment(text: &str) -> &str {
     text[..comment.unwrap_or(text.len())].trim()
 }
 
-/// A value without its quotes and escapes, in which `$$` is a dollar sign. A quoted one may take further lines.
+/// Removes the quotes and escapes from a written value. The result is a template for [`interpolate`]: `$NAME` is still
+/// a variable there, and a literal dollar sign is `$$`. A quoted value may go on in the `further` lines.
 fn template<'t>(
     written: &'t str,
     mut further: impl Iterator<Item = &'t str>,

@@ -1,4 +1,7 @@
 //! Checks that a manifest asks for no more than was ordered and paid for.
+//!
+//! An order has the totals of its resources, and one *group* for each service: the number of replicas, and the
+//! resources of one replica.
 
 use iono_primitives::{Group, Resources};
 

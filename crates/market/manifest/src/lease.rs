@@ -1,6 +1,8 @@
 //! The manifest that the tenant sends to the provider: every service with its image, ports, volumes and secrets.
 //! Field names are those of the canonical JSON (`docs/reference/manifest.md`), where only the fields of later
 //! versions are optional.
+//!
+//! The format has gained fields over time. "Version 2" in a field's comment is the first version that has the field.
 
 pub(crate) mod compose_behaviour;
 pub(crate) mod live;
@@ -64,13 +66,15 @@ pub struct Service {
     /// When a new replica is ready. Version 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready: Option<Ready>,
-    /// Seconds between the signal to stop and the kill. The signal comes so long before the paid end. Version 2.
+    /// Seconds between the signal to stop and the kill. The signal is sent that many seconds before the lease's paid
+    /// time ends. Version 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop_grace: Option<u32>,
     /// Whether the service's process is never restarted, and the lease ends with it. Version 3.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub run_once: bool,
-    /// Whether the service has no shell, no copies, no public port and no way out of its lease. Version 4.
+    /// Whether the service is sealed: it has no public port and no way out of its lease, and its tenant can neither
+    /// open a shell in it nor copy files. Version 4.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sealed: bool,
 }

@@ -5,8 +5,9 @@
 //!                              └─ resolve(secrets) ─▶ LeaseManifest (off chain: canonical bytes; on chain: salted hash)
 //! ```
 //!
-//! Files in ICL 1.0 and in Akash's SDL 2.0 and 2.1 work unchanged. `docs/reference/manifest.md` specifies the format, the
-//! canonical form and the hash. [`load`] also reads Compose files, and services whose image has to be built.
+//! A `deploy.yaml` is written in ICL 1.0, this network's own format, or in SDL 2.0 or 2.1, the format of the Akash
+//! network. Akash's files work unchanged. `docs/reference/manifest.md` specifies the format, the canonical form and the
+//! hash. [`load`] also reads Compose files, and services whose image has to be built.
 //!
 //! ```no_run
 #![doc = include_str!("../examples/plan_order.rs")]

@@ -31,7 +31,8 @@ impl FileKind {
     }
 }
 
-/// Whether a file is a Compose file. Both Compose and Akash have the versions 2.0 and 2.1, so the sections decide.
+/// Whether a file is a Compose file. Both Compose and Akash's format have the versions 2.0 and 2.1, so the sections
+/// decide. A version that begins with 1 means ICL, this network's own format.
 fn is_compose(root: &YamlNode) -> bool {
     let has = |key| root.get(key).is_some();
     let version = root.get("version").and_then(YamlNode::as_text);

@@ -1,8 +1,8 @@
 //! The highest price that a tenant pays, as a rate per second in one token.
 //!
-//! ICL prices are whole tokens per hour and replica. Akash prices are millionths of a token per block and replica,
-//! with six seconds for a block: `amount ÷ 10^6 ÷ 6` tokens per second. Both are rounded up, so that the result is
-//! never below the price in the file.
+//! Prices in ICL, this network's own format of `deploy.yaml`, are whole tokens per hour and replica. Prices in files
+//! for the Akash network are millionths of a token per block and replica, with six seconds for a block: `amount ÷ 10^6
+//! ÷ 6` tokens per second. Both are rounded up, so that the result is never below the price in the file.
 
 use alloy::primitives::U256;
 use iono_primitives::Rate;

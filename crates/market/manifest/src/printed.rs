@@ -10,7 +10,8 @@ use crate::project::Project;
 use crate::usual_terms;
 use crate::yaml::Position;
 
-/// The lease manifest in a text. No other kind of file has a list of services.
+/// The JSON of the lease manifest in a text; `None` for another kind of file. Only in a lease manifest is `services` a
+/// list, and not a map.
 pub(crate) fn document(text: &str) -> Option<Value> {
     if text.len() > MAX_FILE_BYTES {
         return None;

@@ -11,7 +11,8 @@ use crate::deployment::Deployment;
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Project {
-    /// The deployment that the file asks for. A file of another kind than [`FileKind::Manifest`] is translated to ICL.
+    /// The deployment that the file asks for. A file of another kind than [`FileKind::Manifest`] is translated to ICL,
+    /// this network's own format.
     pub deployment: Deployment,
     /// The images to make. Their services have [`crate::UNBUILT_IMAGE`].
     pub builds: Vec<Build>,

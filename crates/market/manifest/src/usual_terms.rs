@@ -14,8 +14,9 @@ const MICRODOLLARS_PER_GPU: u128 = 3_000_000;
 /// Millionths of a dollar that the default price allows for a provider's gas, which providers spread over the ordered
 /// time. This is about three times the gas of a lease at 1 gwei.
 const GAS_MICRODOLLARS: u128 = 1_200_000;
-/// Millionths of a dollar that the default price allows for gas on a light node. A gateway has twice the gas, and
-/// covers it from its share of the price, such as a fifth.
+/// Millionths of a dollar that the default price allows for gas on a light node. The provider that bids for the light
+/// node, its gateway, pays twice the gas of a usual lease. It has to cover that from its share of the price, such as a
+/// fifth, which makes the factor ten.
 const LIGHT_NODE_GAS_MICRODOLLARS: u128 = 10 * GAS_MICRODOLLARS;
 /// Duration in seconds of an order that names none: a day.
 const USUAL_SECONDS: u32 = 86_400;

@@ -210,6 +210,7 @@ fn likely_cause<'t>(lines: impl Iterator<Item = &'t str>) -> String {
 enum RawNode {
     Null,
     Text(String),
+    /// A number or boolean as Rust prints it. This text is used only if the source does not give the written one.
     Literal(String),
     List(Vec<Spanned<RawNode>>),
     Map(Vec<(Spanned<String>, Spanned<RawNode>)>),

@@ -1,4 +1,5 @@
-//! A provider's answer to a round is timed, but its proofs are long, and sending them would count as time of the work.
+//! In a *round*, several askers (Slark operators) each send a provider a random nonce, on which the work of its puzzle
+//! depends. The provider's answer is timed, but its proofs are long, and sending them would count as time of the work.
 //! So the timed answer has only *claims*, and the proofs follow.
 //!
 //! The provider has split the challenged hardware into *parts*. A part's claim says how much work it did, and has the
@@ -13,7 +14,8 @@ use rand::prelude::Distribution as _;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// Parts that are drawn by their tasks, and as many by their memory. An asker misses a made-up quarter one time in ten.
+/// The number of draws among the parts by their processor work, and likewise by their memory. If a quarter of either is
+/// made up, an asker misses that one time in ten (0.75⁸).
 const DRAWS: usize = 8;
 
 /// What a part claims.
@@ -49,8 +51,8 @@ impl RoundAnswer {
 }
 
 impl Claim {
-    /// Whether `proof` is the one that was claimed, and proves it for this nonce. With the disk it takes about a second of a
-    /// processor core, without it a fifth.
+    /// Whether `proof` has the hash in this claim, and proves the claimed work for this nonce. The check takes about a
+    /// second of a processor core if it includes the disk, and a fifth of that otherwise.
     #[must_use]
     pub fn is_proven(&self, puzzle: &Puzzle, nonce: [u8; 32], proof: &str, with_disk: bool) -> bool {
         let Ok(answer) = serde_json::from_str::<PuzzleResponse>(proof) else { return false };
@@ -72,6 +74,7 @@ pub fn is_right(puzzle: &Puzzle, nonces: &[[u8; 32]], answer: &PuzzleResponse, s
         verify_samples(puzzle, &Commitment { write_speed: 0 }, *nonce, answer, samples)
             .is_ok_and(|found| found.done() == answer.claimed())
     };
+    // All nonces of an answer go into the same work, so the work is verified for only one of them.
     nonces.iter().all(|nonce| answer.is_for(nonce)) && nonces.first().is_some_and(is_proven)
 }
 

@@ -1,4 +1,5 @@
-//! Asks for proofs of a solved puzzle, as operators do.
+//! Asks `slark-runner` for proofs of a solved puzzle of version 1, as Slark operators do. Each *question* is a random
+//! nonce. The machine answers with the proof of some seconds of work that depends on the nonce.
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +19,8 @@ pub struct Proof {
     pub response: Duration,
 }
 
-/// Asks until an answer proves everything, at most [`QUESTIONS`] times. `round_trip` is what a small request takes.
+/// Asks until an answer proves everything, at most [`QUESTIONS`] times. `round_trip` is the time that a small request
+/// to the machine takes. It is allowed for when the answer's delay is judged.
 ///
 /// # Errors
 /// When there is no answer, or one to another question.

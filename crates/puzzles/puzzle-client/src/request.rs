@@ -1,4 +1,8 @@
 //! Requests to `slark-runner`: JSON objects, one a line.
+//!
+//! That program runs in the container of a challenge. It first *solves* a puzzle, by filling memory and disk space.
+//! After that it *answers* questions: it works on what depends on an asker's random nonce, and proves that work. A
+//! *round* is one question with the nonces of several askers.
 
 use std::net::IpAddr;
 use std::time::Duration;

@@ -18,9 +18,9 @@ use crate::RoundAnswer;
 
 /// How long the first asker who joins a round waits for others.
 const JOIN_TIME: Duration = Duration::from_millis(500);
-/// Wait for the first nonce, and for the others after it.
+/// How long an open round waits for its first nonce, and how long for the other nonces after that one.
 const NONCE_TIMES: (Duration, Duration) = (Duration::from_secs(5), Duration::from_millis(600));
-/// Rounds that one asker can open.
+/// The most rounds of a challenge in which one asker can take part.
 const MAX_ROUNDS: u32 = 6;
 /// Rounds whose proofs are kept.
 const KEPT: usize = 8;
@@ -56,12 +56,15 @@ pub struct Rounds {
 
 #[derive(Default)]
 struct State {
+    /// The askers that have joined the next round. When it opens, each is sent its number and the parts of the task.
     waiting: BTreeMap<u32, oneshot::Sender<(u32, Vec<Size>)>>,
     /// The number of the newest round.
     newest: u32,
-    /// Where each asker of that round sends its nonce.
+    /// The askers of the newest round that have not sent their nonce yet, each with the channel for it.
     open: BTreeMap<u32, mpsc::UnboundedSender<(u32, [u8; 32])>>,
+    /// For each asker, the number of rounds that have opened with it.
     opened_by: BTreeMap<u32, u32>,
+    /// The latest rounds with their numbers, the newest first.
     progress: VecDeque<(u32, watch::Receiver<Progress>)>,
 }
 

@@ -50,7 +50,7 @@ impl Block {
         self.zip(other, u32::wrapping_add)
     }
 
-    /// The exclusive or.
+    /// The exclusive or (XOR) of each pair of words; not a subtraction.
     #[must_use]
     pub(crate) fn difference(self, other: Self) -> Self {
         self.zip(other, |one, other| one ^ other)

@@ -1,5 +1,9 @@
 //! Has the program `slark-gpu-runner` work, over any connection to it. Every request has a time limit, since a driver
 //! can hang.
+//!
+//! A card first fills its memory. It then works in two timed *phases*, on products of matrices and on walks through its
+//! memory, and sends a *commitment* to the results of each. Last it *opens* the few results that a nonce chooses, so
+//! that they can be verified.
 
 use std::time::{Duration, Instant};
 

@@ -1,9 +1,9 @@
 //! The puzzle for a card's memory: chunks that are slow to make, and many walks through them.
 //!
-//! A chunk is filled as by Argon2d: each block depends on the one before and on another one that its content
-//! chooses, and the whole chunk is written several times. So a block that is not stored costs the work for its
-//! chunk. Each read of a walk depends on the one before, so the missing chunks have to be made again for each of
-//! its reads.
+//! A chunk is filled as by Argon2d: each block depends on the one before and on another one that its content chooses,
+//! and the whole chunk is written several times. So a card that has not stored a block has to make the whole chunk
+//! again. A *walk* is a chain of reads, in which each place follows from the read before. A card that lacks memory
+//! therefore cannot collect the reads of a missing chunk, and has to make a chunk for each of them.
 
 use crate::block::{Block, Key, Stream};
 use crate::digest::Digest;
@@ -25,7 +25,8 @@ impl Puzzle {
     }
 }
 
-/// The number of opened walks whose ends are not in the commitment.
+/// Repeats the walks that `nonce` samples, and counts those whose end is not in the card's commitment. `walks` has the
+/// Merkle path that the card has sent for each.
 pub(crate) fn count_wrong(puzzle: &Puzzle, work: &TimedWork, nonce: &Key, walks: &[Vec<Digest>]) -> usize {
     let key = puzzle.key_of(Phase::Walks, &work.nonce);
     let is_right = |(round, walk): (u32, u32), siblings: &[Digest]| {
@@ -35,7 +36,7 @@ pub(crate) fn count_wrong(puzzle: &Puzzle, work: &TimedWork, nonce: &Key, walks:
     chosen.into_iter().zip(walks).filter(|(place, siblings)| !is_right(*place, siblings)).count()
 }
 
-/// Makes all chunks that a walk reads.
+/// Repeats a walk and returns its last state. The verifier stores no chunks, so it makes one for each read.
 fn end_of_walk(puzzle: &Puzzle, key: &Key, walk: u32) -> Digest {
     let mut state = Block::seeded(key, Stream::Walks, walk, 0);
     for _ in 0..READS {

@@ -1,7 +1,8 @@
 //! The puzzle for a card's processors: products of seeded matrices of 8-bit numbers, exact in 32 bits.
 //!
-//! All rounds multiply other rows with the same columns. Freivalds' method verifies a row: instead of multiplying it
-//! with all columns, the verifier multiplies it once with their combination by a secret vector.
+//! A card works in *rounds*. Each round has new rows, and multiplies them with the same columns. Freivalds' method
+//! verifies a row: instead of multiplying it with all columns, the verifier multiplies it once with their combination
+//! by a secret vector.
 
 use crate::block::{Block, Key, Stream};
 use crate::digest::Digest;
@@ -13,7 +14,8 @@ pub(crate) const FACTORS: u32 = 4_096;
 /// Columns, and so products of a row.
 pub(crate) const COLUMNS: u32 = 256;
 
-/// The number of opened rows that are wrong, or not in the commitment.
+/// Checks the rows that `nonce` samples, whose products the card has sent in `rows`. Counts those that are wrong, or
+/// not in the card's commitment.
 pub(crate) fn count_wrong(puzzle: &Puzzle, work: &TimedWork, nonce: &Key, rows: &[OpenedRow]) -> usize {
     let key = puzzle.key_of(Phase::Products, &work.nonce);
     // The vector has to be new and secret. A card that knew it could make up wrong products with the right sum.

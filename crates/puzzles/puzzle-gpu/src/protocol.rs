@@ -35,11 +35,13 @@ pub(crate) enum Request {
         card: u32,
         card_memory_mib: u64,
     },
+    /// Has the card work on a phase for `millis` milliseconds. The reply is its commitment to the results.
     Work {
         phase: Phase,
         nonce: Digest,
         millis: u32,
     },
+    /// Asks for the results that the nonce samples from both commitments, with their proofs.
     Open {
         nonce: Digest,
     },

@@ -21,7 +21,7 @@ pub(crate) trait Work {
     /// (1 − p)ⁿ.
     const SAMPLES: usize;
 
-    /// Number of these steps that a verifier does again. It chooses them secretly.
+    /// How many of the steps that a proof shows a verifier does again. The verifier chooses them secretly.
     fn verified(&self) -> usize {
         Self::SAMPLES
     }
@@ -34,7 +34,7 @@ pub(crate) trait Work {
 pub(crate) struct Chain {
     /// The roots of all segments.
     pub(crate) segments: Tree,
-    /// Time that the processor gave to it.
+    /// The processor time that the chain's thread has used.
     pub(crate) busy: Duration,
 }
 

@@ -35,7 +35,8 @@ impl ChunkMaker {
         self.argon2
             .fill_memory(&self.seed, &number.to_le_bytes(), &mut self.blocks)
             .expect("the blocks are as many as the parameters say");
-        // One half hides the other: a missing block does not follow from those beside it, only from the seed.
+        // The chunk is the XOR of the two halves of Argon2d's blocks. So a missing block of the chunk cannot be
+        // computed from those beside it, only from the seed.
         let (first, second) = self.blocks.split_at(BLOCKS / 2);
         let pairs = first.iter().zip(second).flat_map(|(one, other)| one.as_ref().iter().zip(other.as_ref()));
         chunk.iter_mut().zip(pairs).for_each(|(word, (one, other))| *word = one ^ other);

@@ -16,12 +16,13 @@ use crate::chain::Work;
 use crate::chunk::{CHUNK_WORDS, CHUNKS_PER_MIB, ChunkMaker};
 use crate::hash::{below, mix, pseudo_random};
 
-/// A step reads so often, each time at places that follow from what it has read before.
+/// The number of reads in a step. The places of each read follow from the words of the one before.
 const READS: usize = 4;
 /// Words of a read. The machine fetches them at once, so that they take hardly longer than one; but the step has to wait
 /// if only one of them is missing.
 const WORDS: usize = 4;
-/// From version 2 on chunks take so many times as long, so that little memory can be filled during a round.
+/// From version 2 of the puzzle on, making a chunk takes this many times as long. So a machine that waits until it is
+/// asked can fill only little memory before its answer is due.
 pub(crate) const PASSES: u32 = 4;
 
 /// Bytes that are read from a disk at once.
@@ -32,7 +33,8 @@ const PAGE: usize = 4_096;
 pub(crate) struct Memory {
     puzzle: Puzzle,
     words: Vec<u64>,
-    /// What follows after the words.
+    /// A file with the words that are not held in `words`. Only a solver that imitates a cheat, for measurements, has
+    /// one.
     rest: Option<File>,
     /// Number of words that the puzzle asks for.
     asked: u64,

@@ -80,7 +80,8 @@ impl Proof {
         Some(proof)
     }
 
-    /// The number of steps that so many chains did since the salt is known. `None` if the proof is wrong.
+    /// Verifies the proof, which must have `chains` chains, and returns the number of their steps. `None` if the proof
+    /// is wrong.
     pub(crate) fn steps<W: Work>(
         &self,
         work: &mut W,
@@ -109,7 +110,7 @@ impl Proof {
         is_right.then(|| self.claimed::<W>())
     }
 
-    /// The number of steps, if the proof is right.
+    /// The number of steps that the proof claims. This verifies nothing.
     pub(crate) fn claimed<W: Work>(&self) -> u64 {
         self.segments() * W::STEPS as u64
     }

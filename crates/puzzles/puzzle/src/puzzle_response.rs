@@ -18,7 +18,8 @@ pub struct Commitment {
     pub write_speed: u32,
 }
 
-/// Proof of the work that was done since the nonce is known. Those who ask at the same time get the same.
+/// Proof of the work that a machine has done since it learnt the askers' nonces. All who ask at the same time get the
+/// same answer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PuzzleResponse {
@@ -65,7 +66,8 @@ impl PuzzleResponse {
     }
 }
 
-/// What all work for an answer depends on.
+/// The hash on which all work for an answer depends. `askers` are the hashes of the nonces, so no work can begin before
+/// those are known.
 pub(crate) fn salt(puzzle: &Puzzle, askers: &[Hash]) -> Hash {
     hash(&[b"salt", &puzzle.seed, &askers.concat()])
 }

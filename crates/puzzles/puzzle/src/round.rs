@@ -2,8 +2,8 @@
 //! on the nonces of all who ask. The work is compared with the registered speed and the asker's own clock, so nothing that
 //! the machine says about time counts.
 //!
-//! A round begins with a short walk of all parts, which is answered at once. In the time of the whole round one machine
-//! could load the memory of one part after the other.
+//! A round begins with a short walk of all parts, which is answered at once. Without it, a machine with too little
+//! memory could use the time of the whole round to load one part after the other.
 //!
 //! The *task* is all the hardware that a provider is asked to prove. The provider splits it into *parts*, which can be
 //! on different machines. The word *tasks* also names the units of work of a processor core, in which its speed is
@@ -23,12 +23,14 @@ pub const MIN_SPEED: u32 = 1_500;
 pub const REFERENCE_SPEED: u32 = 4_500;
 /// What an answer may take beyond the work: the wait for other nonces, the proofs and the network.
 const ALLOWANCE: Duration = Duration::from_secs(1);
-/// The short walk has the steps of so many seconds, and takes an honest machine a tenth of them.
+/// The short walk has as many steps as the required rate gives in this time. An honest machine needs a tenth of the
+/// time.
 pub(crate) const SHORT_WALK: Duration = Duration::from_millis(1_500);
 /// The time within which the answer to the short walk has to arrive.
 const SHORT_WALK_RESPONSE: Duration = Duration::from_secs(2);
 const MAX_WORK: Duration = Duration::from_secs(30);
-/// Steps of a walk that a core does in the time of a task at least, and the most that is asked of a core in a second.
+/// Two numbers for the rate of a walk. The first is how many steps a core does at least in the time of one task. The
+/// second caps the steps that are asked of a core in a second.
 const STEPS: (u32, u32) = (24, 40_000);
 /// Blocks that a slow and busy disk reads in a second at least. A core of 2.6 GHz makes a fifth as many anew.
 const BLOCKS_PER_SECOND: f64 = 16.0;
@@ -123,7 +125,8 @@ impl Pace {
         self.rates(size).map(|rate| (rate * self.work().as_secs_f64() * SURPLUS).ceil() as u64)
     }
 
-    /// Steps and blocks in a second. The walk shares the first core with tasks.
+    /// The steps of its walk and the blocks of its disk that a part has to do in a second; 0 for a part without memory
+    /// or without a disk. The walk shares the first core with tasks, so it is judged by half of that core.
     fn rates(self, size: Size) -> [f64; 2] {
         let share = f64::from(size.cores_tenths.clamp(1, 10)) / 20.0;
         let steps = share * f64::from(self.speed.saturating_mul(STEPS.0).min(STEPS.1));

@@ -29,15 +29,17 @@ const DISK_MIB_PER_SECOND: f64 = 20.0;
 const MAX_CHAINS: u32 = 256;
 /// Memory that a solver needs besides the asked one, without up to 1 MiB for each core.
 const OVERHEAD_MIB: u32 = 64;
-/// Asked memory for which the overhead grows by one MiB. Page tables take half of that.
+/// The overhead grows by one MiB for this many MiB of asked memory. Page tables take half of that MiB.
 const MIB_PER_OVERHEAD: u32 = 256;
-/// What a tenth of a slow core makes of extents in a second. One core makes them all.
+/// MiB of extents, the pieces of the file in version 2, that a tenth of a slow core makes in a second. A single thread
+/// makes all extents, so more than one core does not help.
 const EXTENT_MIB_PER_TENTH_AND_SECOND: f64 = 1.0;
 
 impl Size {
     /// This size, with memory and disk space reduced until every honest machine can solve the puzzle in `time`.
     #[must_use]
     pub fn within(self, time: Duration) -> Self {
+        // Half of the time is for filling the memory, and half for writing the file.
         let half = time.as_secs_f64() / 2.0;
         let memory = half * f64::from(self.cores_tenths.max(1)) * MIB_PER_TENTH_AND_SECOND;
         Self {

@@ -127,13 +127,17 @@ impl Solver {
         self.work(askers, round.pace.work(), [u64::MAX, steps, blocks])
     }
 
-    /// Does the work for an answer, and proves it. Each kind of work ends after the time, or after its number of steps.
+    /// Does the work for an answer, and proves it. There are three kinds of work: tasks for the cores, a walk through
+    /// memory, and reads of blocks from the disk. Each ends after `time`, or at its limit in the array, where
+    /// `u64::MAX` means no limit.
     fn work(&self, askers: Vec<Hash>, time: Duration, [tasks, steps, blocks]: [u64; 3]) -> PuzzleResponse {
         let salt = salt(&self.puzzle, &askers);
         let size = self.puzzle.size;
         let (begin, walk_is_behind) = (Instant::now(), AtomicBool::new(false));
         let end = begin + time;
-        // Where leases leave little processor time, the walk goes first: other parts can do the tasks.
+        // Each of these closures gets the steps so far, and says whether its kind of work goes on. The tasks pause
+        // while the walk is behind its schedule, as happens where leases leave little processor time. The provider's
+        // other machines can make up for missing tasks, but not for this walk.
         let walks = |done: u64| {
             let due = steps as f64 * begin.elapsed().div_duration_f64(time);
             walk_is_behind.store(steps != u64::MAX && done < steps && (done as f64) < due, Relaxed);

@@ -23,16 +23,19 @@ use crate::{Done, GATHER_TIME, Puzzle, PuzzleError, Size, WORK_TIME, resource};
 pub const QUESTIONS: u8 = 3;
 /// Maximum number of nonces in an answer.
 const MAX_ASKERS: usize = 1_024;
-/// What a message may be late without harm.
+/// The delay that an answer may have beyond its usual time without counting as late.
 const DELAY: Duration = Duration::from_secs(1);
-/// Round trips until an answer is there. They count up to [`DELAY`] each: the provider itself can slow them down.
+/// The number of network round trips that are allowed for an answer. Each counts for at most [`DELAY`], because a
+/// provider could slow them down on purpose to gain time.
 const ROUND_TRIPS: f64 = 4.0;
-/// Percent of the asked processor time that a machine has to get. Each puzzle draws one of them: a machine that lacks half
-/// of the asked cores always fails, one that lacks a quarter sometimes, and one that is short of them for once seldom.
+/// Percent of the asked processor time that a machine has to get. Each puzzle draws one value from this range: a
+/// machine that lacks half of the asked cores always fails, one that lacks a quarter sometimes, and one that is short
+/// of them for once seldom.
 const MIN_CORES: RangeInclusive<u64> = 60..=80;
 /// Tasks that a slow and busy core does in a second at least.
 const MIN_TASKS: f64 = 4_000.0;
-/// Steps of a walk that a slow and busy core does in a second at least. Far less if a tenth of the memory is missing.
+/// Steps of a walk that a slow and busy core does in a second at least. A machine that lacks a tenth of the memory does
+/// far fewer.
 const MIN_STEPS: f64 = 50_000.0;
 /// Blocks that a slow and busy disk reads in a second at least.
 const MIN_BLOCKS: f64 = 4.0;

@@ -1,4 +1,8 @@
 //! Ballots: what an operator found in a slot, signed with its BLS key (SP-42).
+//!
+//! An operator votes about each provider at which it has a *seat*, which is drawn anew in every slot. Every such
+//! provider has to answer *heartbeats*, which show that it is online. One that is *challenged* also has to prove its
+//! hardware.
 
 use alloy::primitives::{B256, Bytes};
 use iono_bls::{PublicKey, SecretKey, Signature};
@@ -9,7 +13,7 @@ use crate::Domain;
 
 /// Maximum number of providers in a ballot.
 pub const MAX_BALLOT_ENTRIES: usize = 16_384;
-/// JSON that servers accept for each entry of a ballot: twice what one needs.
+/// Bytes of JSON that servers accept for each entry of a ballot: twice what an entry needs.
 pub const MAX_ENTRY_BYTES: usize = 1_024;
 /// Length of a provider's signature.
 const RECEIPT_SIGNATURE_BYTES: usize = 65;
@@ -27,7 +31,7 @@ pub enum Vote {
     },
     /// The provider did not answer in the whole slot.
     Down,
-    /// Leases that were created after the slot began took the room.
+    /// Leases that were created after the slot began took the capacity that the provider had to prove.
     Excused,
 }
 

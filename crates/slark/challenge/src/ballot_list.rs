@@ -1,5 +1,6 @@
-//! Which ballots a report counts, and whether they are enough. From rules 3 on a proposal only names them, and each
-//! operator fetches those that it lacks.
+//! Which ballots a report counts, and whether they are enough. Operators take *turns* to count a slot's ballots. The
+//! one whose turn it is, the *submitter*, proposes the report to the others for their signatures. From version 3 of the
+//! rules on, the proposal only names the ballots, and each operator fetches those that it lacks.
 
 use std::collections::BTreeSet;
 
@@ -41,8 +42,8 @@ impl Network {
     /// Whether the operators with valid ballots have more than two thirds of the weight that can vote. Otherwise a
     /// submitter that nobody reaches would have a report without votes signed.
     ///
-    /// A member without secrets counts only if it has voted, since earlier releases send no ballot then. An ejected one
-    /// never counts.
+    /// A member that has not committed to secrets for the era (it has no anchor) counts only if it has voted, since
+    /// nodes of earlier releases send no ballot without secrets. An ejected member never counts.
     #[must_use]
     pub fn has_enough_ballots(&self, set: &OperatorSet, voters: &BTreeSet<u32>) -> bool {
         let weight = |counts: &dyn Fn(u32) -> bool| -> u128 {

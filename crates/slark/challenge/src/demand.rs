@@ -9,6 +9,9 @@
 //! A task is *excused* if a lease takes its capacity during the slot. It then has no result, and is remembered as
 //! *missed*. A *shortfall* is a failure in which an answer showed that hardware is missing, unlike one in which the
 //! provider was only not ready. `docs/internals/challenges.md` lists what is asked again.
+//!
+//! A size is given in one of two ways. `asked` has the percentages of the registered cores, memory, disk and GPUs, as a
+//! report states them. An array of two has millicores at index 0 and MiB of memory at index 1.
 
 use std::time::Duration;
 
@@ -24,22 +27,27 @@ use crate::{ListedProvider, Outcome, ProviderResult, Slots, Task};
 /// Smallest parts of the free cores, memory and disk that a task uses, in percent: more than a machine with half of them
 /// can prove. Cores have the margin of the registered speed.
 const MIN_PERCENTS: [u64; 3] = [80, 60, 60];
-/// Slots for which leases can excuse a task, and the eras after which it is forgotten.
+/// The number of slots for which leases can excuse a task. After them the provider is *overdue*, and fails as not
+/// ready.
 const EXCUSED_SLOTS: u8 = 10;
+/// The number of eras after which a missed task is forgotten.
 const EXCUSED_ERAS: u32 = 5;
 /// Percentage of what was free that has to be proven after a task without a result.
 const MISSED_PERCENT: u64 = 75;
-/// Reports until a plan was surely made after a request: that of a slot comes after the next one's plan.
+/// The number of reports for which a request for a challenge stays open. A slot's report comes only after the next slot
+/// was planned, so it takes two reports until a plan has surely seen the request.
 const REQUEST_REPORTS: u8 = 2;
-/// The speed up to which a core is given the same time to fill memory. Faster ones earn for more, and fill more.
+/// Up to this speed, all cores are expected to fill the same amount of memory in the time before the questions. A
+/// faster core earns rewards for more memory, so it is expected to fill more, in proportion to its speed.
 const FILL_SPEED: u32 = 9_000;
 
+/// What a provider still has to prove, as it follows from the reports so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Demand {
     pub(crate) speed: RegisteredSpeed,
     /// Whether the provider had a registered speed at the last report.
     was_timed: bool,
-    /// A repeat is announced, so it cannot make up for a challenge that was drawn for an era.
+    /// How its latest drawn challenges ended. A repeat is announced, so passing one does not change this.
     drawn: Drawn,
     /// Reports until a request for a challenge is over.
     requested: u8,
@@ -63,8 +71,10 @@ pub(crate) struct Demand {
 enum Drawn {
     #[default]
     Passed,
-    /// Without an answer that showed a lack. Others can cause that, by a lease or as a light node, so once it costs nothing.
+    /// The latest one ended without a pass, but no answer showed a lack. Somebody else can cause that, by a lease or as
+    /// one of the provider's light nodes. So it costs nothing the first time.
     Unproven,
+    /// The latest one showed a lack, or the latest two ended without a pass.
     Missed,
 }
 
@@ -87,11 +97,12 @@ impl Demand {
         self.speed.set(speed, era);
     }
 
-    /// Brings the next challenge forward. The one that is drawn for the era stays.
+    /// Asks for an extra challenge in the next slot. The challenge that is drawn for the era still comes.
     pub(crate) fn request(&mut self) {
         self.requested = REQUEST_REPORTS;
     }
 
+    /// Whether the provider has to pass its next drawn challenge, because it did not pass the latest one.
     pub(crate) fn needs_next_pass(&self) -> bool {
         self.drawn != Drawn::Passed
     }
@@ -171,7 +182,8 @@ impl ListedProvider {
         self.demand.drawn_in.1 == slot
     }
 
-    /// Whether an excuse in this slot would cost its rewards. `draw` is the plan's, unused.
+    /// Whether an excuse in this slot would cost its rewards. `draw` must be the provider's random sequence for the
+    /// slot with no number taken yet, so that the plan's draw of the lot is repeated.
     pub(crate) fn needs_pass(&self, slots: &Slots, slot: u64, mut draw: Draw) -> bool {
         self.demand.needs_next_pass() && self.has_lot(slots, slot, &mut draw)
     }
@@ -185,7 +197,8 @@ impl ListedProvider {
         })
     }
 
-    /// Applies the report of a slot, before its standing changes. `draw` is the plan's, if it has a speed.
+    /// Applies the report of a slot. Call it before the provider's standing changes. `draw` is the provider's random
+    /// sequence for that slot with no number taken yet, and `None` for a provider without a speed.
     pub(crate) fn add_demand(
         &mut self,
         slots: &Slots,
@@ -197,6 +210,7 @@ impl ListedProvider {
         let (era, free) =
             (slots.era(slot), self.capacity.beside(self.room.note_report(block, self.leased())));
         let is_timed = draw.is_some();
+
         // A report does not say whose drawn slot this was, so the draw of the plan is repeated here.
         let has_lot = draw.is_some_and(|mut draw| self.has_lot(slots, slot, &mut draw));
         if has_lot {
@@ -210,16 +224,20 @@ impl ListedProvider {
                     _ => Drawn::Missed,
                 };
         }
+
+        // Age what lasts only for some reports or eras.
         self.demand.was_timed = is_timed;
         self.demand.requested = self.demand.requested.saturating_sub(1);
         self.demand.speed.note_report();
         self.demand.missed.take_if(|missed| missed.era + EXCUSED_ERAS < era);
+
         // A provider that was down has shown nothing about its hardware, so its task counts as one without a result.
         let Some(result) = result.filter(|result| result.outcome != Outcome::Down) else {
             if !has_lot && !could_be_excused && !self.is_repeated() {
                 return;
             }
-            // Reports do not say who was asked. So it counts as asked if there was room, and a lease took it.
+            // Reports do not say which providers were challenged. So the provider counts as challenged if a task worth
+            // asking had room at the start of the slot, and that room has shrunk since.
             let largest = self.task_of(&free, slots, slot, |_| MAX_PERCENT).asked;
             let had_room = could_be_excused && self.is_worth_asking(largest, era);
             self.demand.is_due = is_timed && (has_lot || self.is_repeated() || had_room);
@@ -232,6 +250,8 @@ impl ListedProvider {
             }
             return;
         };
+
+        // The provider has passed or failed.
         self.demand.is_due = false;
         if result.outcome != Outcome::Failed {
             self.demand.shortfalls = 0;
@@ -280,11 +300,13 @@ impl ListedProvider {
             || self.demand.requested != 0
     }
 
+    /// Whether a task with the percentages `asked` has at least the millicores and the memory of `size`.
     fn covers(&self, asked: [u8; 4], size: [u32; 2]) -> bool {
         (0..2).all(|resource| part_of(&self.capacity, resource, asked[resource]) >= size[resource])
     }
 }
 
+/// Whether a task asks for most of the registered capacity: at least 60% of both the cores and the memory.
 fn is_most([cpu, memory, ..]: [u8; 4]) -> bool {
     u64::from(cpu.min(memory)) >= MIN_PERCENTS[1]
 }

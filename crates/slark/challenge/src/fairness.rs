@@ -1,4 +1,4 @@
-//! What the third rules do about single faults and cheats.
+//! Tests of what version 3 of the rules of challenges does about single faults and cheats.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::{Outcome, ProviderCheckStatus, Target, Vote};
 const ID: ProviderId = ProviderId(1);
 const NOT_READY: Vote = Vote::Failed { missing: 0 };
 const LACKS_MEMORY: Vote = Vote::Failed { missing: 2 };
-/// All that the fixture's provider has.
+/// All capacity of the fixture's provider, in sixtieths of a unit, as leases are counted. It has 16 units.
 const EVERYTHING: u32 = 16 * 60;
 
 /// A verified provider with a speed. Each report comes before the next plan.

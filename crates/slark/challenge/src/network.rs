@@ -21,7 +21,8 @@ use crate::licenses::Licenses;
 use crate::rules::{SPEED_RULES, Schedule};
 use crate::{ListedProvider, Presence, ProviderResult, Slots};
 
-/// An operator's commitment to its secrets.
+/// An operator's commitment to its secrets, which make puzzles and questions unpredictable. The secrets form a hash
+/// chain, so each can be checked against the tip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Anchor {
     /// Tip of the hash chain.
@@ -79,21 +80,24 @@ impl Network {
         self.schedule.version(era).max(self.rules_version).max(1)
     }
 
-    /// The speed against which a provider is judged in an era; `None` while it gets the tasks of the earlier rules.
+    /// The speed against which a provider is judged in an era. If the market requires a speed and the provider has
+    /// registered none, it is the lowest one. `None` if the provider gets puzzles of version 1, which need no speed.
     #[must_use]
     pub fn speed(&self, provider: &ListedProvider, era: u32) -> Option<u32> {
         let required = self.schedule.requires_speed(era).then_some(MIN_SPEED);
         provider.demand.speed.in_era(era).or(required).filter(|_| self.rules(era) >= SPEED_RULES)
     }
 
-    /// Whether the market has the second version of the rules (docs/reference/compatibility.md). Nodes of all versions have to
-    /// agree, so in earlier markets the first one stays.
+    /// Whether the market has the second version of the rules (docs/reference/compatibility.md). Nodes of all releases
+    /// have to compute the same report, so the first version stays in force in a market whose `ChallengeManager` has
+    /// announced no other.
     #[must_use]
     pub fn has_rules_2(&self) -> bool {
         self.rules_version >= 2
     }
 
-    /// Whether all operators of an era have proven that they are there, which nodes of earlier releases never do.
+    /// Whether all operators of an era run a current release. An operator shows that by sending a proof of its
+    /// presence, which nodes of earlier releases never do.
     #[must_use]
     pub fn are_operators_current(&self, era: u32) -> bool {
         let has_proven = |member: &Member| self.presence.has_proven(member.operator);
@@ -174,6 +178,7 @@ impl Network {
                 let anchor = Anchor { tip: e.tip, first_slot: slots.first_of_era(era) };
                 self.anchors.entry(e.operator.saturating_to()).or_default().set(era, anchor);
             }
+            // The rules of a new market begin once more than two thirds of the weight have shown a current release.
             SlarkEvent::OperatorSeen(e) if self.schedule.waits_for_operators() => {
                 let era = e.era.saturating_to();
                 if self.operators.set_at(era).is_some_and(|set| self.presence.has_proven_quorum(&set)) {

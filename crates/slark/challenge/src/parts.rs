@@ -1,10 +1,11 @@
-//! A task in parts, each on one machine: a cluster's pods, a gateway's light nodes. The provider chooses them before it
-//! knows the nonces, and all work at the same time.
+//! Splits a *task*, the cores, memory and disk that a challenged provider has to prove, into *parts*. Each part runs on
+//! one machine, such as a node of a cluster or a gateway's light node. The provider chooses the parts before it knows
+//! the operators' nonces, and all parts work at the same time.
 
 use alloy::primitives::{B256, keccak256};
 use iono_puzzle::{EXTENT_MIB, Puzzle, ROUNDS_VERSION, Size, resource};
 
-/// Memory that a tenth of a core fills in good time.
+/// MiB of memory that a tenth of a core can fill before the operators ask.
 const MIB_PER_TENTH: u32 = 1_024;
 
 /// The puzzle of a part. `seed` is the task's [`puzzle_seed`](crate::puzzle_seed).
@@ -29,8 +30,9 @@ pub fn covers(task: Size, parts: &[Size], max_parts: u32) -> bool {
         && sum(|part| part.disk_mib) >= task.disk_mib.into()
 }
 
-/// Tenths of a core that a part with so much memory has at least: half of its share, up to one core. With less it could walk
-/// so slowly that a disk passes as memory.
+/// The fewest tenths of a core that a part with this much memory must have. That is half of the cores that the task has
+/// for so much memory, and at most one core. The required speed of reads from memory grows with a part's cores, so with
+/// fewer cores a disk could pass as memory.
 fn cores_for(task: Size, memory_mib: u32) -> u32 {
     let share = u64::from(task.cores_tenths) * u64::from(memory_mib) / u64::from(task.memory_mib.max(1));
     (share / 2).clamp(1, 10) as u32
@@ -43,6 +45,9 @@ fn cores_for(task: Size, memory_mib: u32) -> u32 {
 pub fn split(task: Size, machines: &[Size], max_parts: u32) -> Result<Vec<(usize, Size)>, u8> {
     // A quarter more cores than asked, if they are free: so a busy moment does not fail the task.
     let wanted = Size { cores_tenths: task.cores_tenths + task.cores_tenths.div_ceil(4), ..task };
+
+    // Choose the machines: those that can take most of the task come first, and no more are used than `wanted` needs.
+    // `used` is the index of the last one.
     let mut order: Vec<(usize, Size)> = machines.iter().copied().map(without_overhead).enumerate().collect();
     order.sort_by_key(|(_, free)| std::cmp::Reverse((share_of(task, *free), free.cores_tenths)));
     order.truncate(max_parts as usize);
@@ -52,7 +57,8 @@ pub fn split(task: Size, machines: &[Size], max_parts: u32) -> Result<Vec<(usize
         lacking(wanted, free) == 0
     });
     if used.is_none() && lacking(task, free) != 0 {
-        // The solvers' own memory comes from the owners' reserves then.
+        // The task does not fit beside the solvers' overhead. So all free memory goes to the parts, and the overhead
+        // comes from the reserve that each machine's owner keeps.
         order.iter_mut().for_each(|(machine, free)| free.memory_mib = machines[*machine].memory_mib);
         free = order.iter().fold(Size::default(), |all, (_, more)| sum(all, *more));
     }
@@ -60,10 +66,13 @@ pub fn split(task: Size, machines: &[Size], max_parts: u32) -> Result<Vec<(usize
         0 if !order.is_empty() => order.truncate(*used.get_or_insert(order.len()) + 1),
         lacking => return Err(lacking.max(resource::CPU)),
     }
+
+    // Divide the task among the chosen machines, in proportion to what is free on each.
     let share = |all: u32, own: u32, free: u32| {
         (u64::from(all.min(free)) * u64::from(own)).div_ceil(u64::from(free.max(1))) as u32
     };
-    // Memory beside free cores comes first. The rest is filled with the processor time that leases leave.
+    // The memory that a machine's free cores can fill in time is used first; `quick` is its sum over the machines. Any
+    // further memory has to be filled with the processor time that leases leave unused.
     let beside_cores = |own: &Size| own.memory_mib.min(own.cores_tenths.saturating_mul(MIB_PER_TENTH));
     let quick = order.iter().map(|(_, own)| beside_cores(own)).fold(0, u32::saturating_add);
     let mut disk_left = task.disk_mib;

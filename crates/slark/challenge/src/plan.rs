@@ -21,11 +21,12 @@ use crate::{ListedProvider, Network, Slots, Task, Vote};
 
 /// Seats at a provider after no, one, and more failures in a row.
 pub(crate) const SEATS: [usize; 3] = [5, 21, 61];
-/// Secrets on which a puzzle depends at least, when there are as many operators.
+/// The fewest secrets on which a puzzle depends. If fewer operators have seats at the provider, it needs those of all.
 const SECRETS: usize = 3;
 /// A rating of 3.00 stars, as a profile stores it.
 const GOOD_RATING: u16 = 301;
-/// The shortest and the longest work of a round, which is the 360th part of a slot.
+/// The shortest and the longest time for which a provider works on one question, in milliseconds. Between these limits
+/// the time is the 360th part of a slot.
 const WORK_MS: (u64, u64) = (2_000, 10_000);
 const MAX_PARTS: u32 = 1_024;
 
@@ -93,8 +94,9 @@ impl Target {
         self.seats.iter().copied().collect()
     }
 
-    /// Whether the provider may derive its puzzle from the secrets of these operators. With terms, those who can decide
-    /// about it are enough: so it can always be ready for them.
+    /// Whether the provider may derive its puzzle from the secrets of these operators. For a provider with [`Terms`],
+    /// the secrets of more than half of the seats are enough as well. Those seats can decide its result, so it must be
+    /// able to get ready for them even if all others withhold their secrets.
     #[must_use]
     pub fn are_enough_secrets(&self, secrets: &BTreeMap<u32, B256>) -> bool {
         let seats = self.seats.iter().filter(|operator| secrets.contains_key(operator)).count();

@@ -13,7 +13,8 @@ use crate::{Outcome, ProviderResult};
 
 /// Largest number of silent slots that a standing counts.
 const MAX_SILENT: u8 = 24;
-/// First version of the providers' software that counts leases in sixtieths when it derives its task.
+/// First version of the providers' software that counts leases in sixtieths of a unit when it derives its task. A unit
+/// is the measure of capacity: a core, 4 GiB of memory and 64 GiB of storage.
 const SIXTIETHS_VERSION: u32 = 3;
 
 /// What earlier slots have shown about a provider; as `ChallengeManager.standingOf`.
@@ -102,6 +103,7 @@ impl ListedProvider {
                 status.verified |= !status.suspended || outcome == Outcome::Verified;
             }
             Some(Outcome::Failed) => {
+                // A failure counts only if enough seats have decided it: 5 for the first in a row, then 21, then 61.
                 let needed = SEATS.get(usize::from(status.failures));
                 let counts =
                     result.zip(needed).is_some_and(|(result, needed)| usize::from(result.seats) >= *needed);
@@ -129,7 +131,8 @@ impl ListedProvider {
         [self.pin, self.next_pin].into_iter().filter(|pin| !pin.is_zero())
     }
 
-    /// Whether passing again changes nothing.
+    /// Whether passing again would change nothing: the provider is verified, has no failure, silence or suspension, and
+    /// its profile does not mark its capacity as grown.
     pub(crate) fn is_clean(&self) -> bool {
         self.standing == ProviderCheckStatus { verified: true, ..ProviderCheckStatus::default() }
             && self.profile.flags & profile_flags::GROWN == 0
@@ -153,8 +156,9 @@ impl ListedProvider {
         self.room.since(since).chain([size_of(&self.free())]).all(|free| fits(size, &free))
     }
 
-    /// The capacity from which a task is drawn while leases hold so many sixtieths. Provider and operators must draw
-    /// the same, and earlier programs count whole units: `are_current` says that no operator runs one.
+    /// The capacity from which a task is drawn while leases hold `leased` sixtieths. The provider and the operators
+    /// must draw the same task, but earlier releases round leases up to whole units. So this rounds up too, unless
+    /// neither the provider nor any operator (`are_current`) runs such a release.
     #[must_use]
     pub fn testable(&self, leased: u32, are_current: bool) -> Resources {
         let is_exact = are_current && self.version >= SIXTIETHS_VERSION;

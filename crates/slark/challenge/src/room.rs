@@ -9,7 +9,7 @@ use iono_primitives::Resources;
 use iono_puzzle::Size;
 use serde::{Deserialize, Serialize};
 
-/// Earlier amounts that are kept.
+/// The most entries of each history in [`RoomHistory`].
 const KEPT: usize = 32;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,13 +18,14 @@ pub(crate) struct RoomHistory {
     earlier: Vec<(u64, Size)>,
     /// The latest block in which a lease began or grew.
     grown_in: u64,
-    /// Whether the room shrank before and since the last report.
+    /// Whether the room shrank between the last two reports (index 0), and since the last report (index 1).
     has_shrunk: [bool; 2],
-    /// Leased sixtieths since the last report with the blocks until which they held, ascending in both.
+    /// The low points of the leased amount since the last report. Each is a block, and the sixtieths that were leased
+    /// until that block. An entry is dropped when a later one is no higher, so both numbers ascend.
     lows: Vec<(u64, u32)>,
     /// The block of the last report, and the fewest leased sixtieths shortly before it.
     reported: (u64, u32),
-    /// Fewest leased sixtieths before and since the last report.
+    /// The fewest leased sixtieths between the last two reports (index 0), and since the last report (index 1).
     least_leased: [u32; 2],
 }
 
@@ -41,6 +42,7 @@ impl RoomHistory {
         }
     }
 
+    /// Records that the leased sixtieths changed from `before` to `leased` in `block`.
     pub(crate) fn note_leased(&mut self, block: u64, before: u32, leased: u32) {
         self.lows.retain(|(_, low)| *low < before);
         self.lows.push((block, before));
@@ -54,8 +56,10 @@ impl RoomHistory {
         self.least_leased[1] = self.least_leased[1].min(leased);
     }
 
-    /// Returns about how many sixtieths were leased when the reported slot began. Logs have no times, but the report of the
-    /// slot before comes in the first twelfth of it. A share of the blocks between two reports suits any block time.
+    /// Records a report in `block`, and returns about how many sixtieths were leased when the reported slot began. Logs
+    /// have no times, so that moment is estimated. The previous report came in the first twelfth of this slot, so the
+    /// slot began at most a twelfth of a slot before it. The result is the fewest sixtieths in that stretch, which is
+    /// measured as a twelfth of the blocks between two reports and so suits any block time.
     pub(crate) fn note_report(&mut self, block: u64, leased: u32) -> u32 {
         (self.least_leased, self.has_shrunk) = ([self.least_leased[1], leased], [self.has_shrunk[1], false]);
         let start = block - block.saturating_sub(self.reported.0) / 12;
@@ -72,11 +76,12 @@ impl RoomHistory {
         self.has_shrunk[1] |= has_shrunk;
     }
 
-    /// Whether anything happened since about the start of the last slot that can excuse a task.
+    /// Whether the room has shrunk since about the start of the last slot, which can excuse a task.
     pub(crate) fn has_shrunk_lately(&self) -> bool {
         self.has_shrunk.contains(&true)
     }
 
+    /// Whether a lease began or grew in the block `since` or later. It is the leases that have grown, not the room.
     pub(crate) fn has_grown(&self, since: u64) -> bool {
         self.grown_in >= since
     }

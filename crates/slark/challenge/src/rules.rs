@@ -13,13 +13,16 @@ pub const LATEST_RULES: u32 = 3;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Schedule {
     versions: History<u32>,
-    /// The version of a new market until its operators are known to have it; 0 otherwise.
+    /// The version with which a new market is to start, while it waits until its operators are known to run a release
+    /// that has this version. 0 if nothing waits.
     first: u32,
     /// The era from which providers need a registered speed; 0 for never.
     speed_required_from: u32,
 }
 
 impl Schedule {
+    /// Records a scheduled version. A `fromEra` of 0 means that it begins once the operators are known to have it. A
+    /// version with an era replaces all that were scheduled and have not begun.
     pub(crate) fn add(&mut self, event: &RulesScheduled) {
         let version = event.version.saturating_to();
         if event.fromEra.is_zero() {

@@ -24,7 +24,7 @@ pub struct SlotTimes {
     pub answers_at: u64,
     /// The end of the slot, and the start of the next one.
     pub end: u64,
-    /// Seconds after which the next operator may submit the slot's report.
+    /// The length of a *turn* in seconds, not a point in time. Operators take turns to submit the slot's report.
     pub turn: u64,
 }
 
@@ -89,8 +89,9 @@ impl Slots {
         }
     }
 
-    /// The times of somebody who learns the slot's seed at `known`: the challenge moves, as far as the slot has room. It
-    /// moves in steps, so that those who learn it at about the same time ask together.
+    /// The times for somebody who learns the slot's seed only at the time `known`. The challenge is postponed by that
+    /// delay, as far as the slot has room. The delay is rounded down to whole steps, a minute in a slot of an hour, so
+    /// that operators who learn the seed at about the same time ask together.
     #[must_use]
     pub fn times_from_seed(&self, slot: u64, known: u64) -> SlotTimes {
         let (start, times) = (self.start(slot), self.times(slot));

@@ -79,6 +79,7 @@ pub(crate) fn count<'a>(
     let mut report = Report::default();
     let mut operators: BTreeMap<u32, OperatorVotes> = BTreeMap::new();
     for (provider, target) in &plan.targets {
+        // Find the vote of each seat, and what the majority says.
         let votes: BTreeMap<u32, ValidVote> = target
             .members()
             .into_iter()
@@ -93,6 +94,8 @@ pub(crate) fn count<'a>(
         let current = listed.filter(|_| plan.rules >= SPEED_RULES);
         let deciding = current.map_or(seats.len(), |listed| listed.seats().min(seats.len()));
         let decision = TallyDecision::of(&seats[..deciding], is_challenged);
+
+        // Count each operator's seats, and those that agree with the majority.
         let agrees = |vote: &ValidVote| decision.is_some_and(|decision| decision.includes(vote.entry.vote));
         for (operator, vote) in target.seats.iter().zip(&seats) {
             let empty = OperatorVotes { operator: *operator, seats: 0, agreeing: 0 };
@@ -100,6 +103,8 @@ pub(crate) fn count<'a>(
             votes.seats = votes.seats.saturating_add(1);
             votes.agreeing = votes.agreeing.saturating_add(vote.as_ref().is_some_and(agrees).into());
         }
+
+        // Make the provider's result from the entries of the majority.
         let majority: Vec<&BallotEntry> =
             seats[..deciding].iter().flatten().filter(|vote| agrees(vote)).map(|vote| vote.entry).collect();
         let outcome =
@@ -111,6 +116,7 @@ pub(crate) fn count<'a>(
         };
         report.results.extend(result);
     }
+
     let room = if network.has_rules_2() { MAX_CONTINUED_CONSEQUENCES } else { MAX_CONSEQUENCES };
     drop_excess(&mut report.results, plan.seed, room);
     report.votes = operators.into_values().collect();

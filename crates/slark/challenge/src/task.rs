@@ -1,5 +1,7 @@
-//! What a challenged provider has to prove (SP-41): a part of what is certainly free, since a lease may hold less than its
-//! units, but never more. A slow machine must be able to work on it within the given time.
+//! What a challenged provider has to prove (SP-41): a part of the capacity that is certainly free. The chain knows only
+//! how many units the leases hold, where a unit is a core with 4 GiB of memory and 64 GiB of storage. A lease may use
+//! less than its units, but never more. The task is also small enough for a slow machine to prepare it in the given
+//! time.
 
 use std::time::Duration;
 
@@ -39,7 +41,8 @@ impl Task {
         Self::of(&provider.capacity, &free, |_| draw.below(MAX_PERCENT + 1), |size| size.within(time))
     }
 
-    /// Asks for a percentage of the free cores (0), memory (1) and disk (2), and for no more than `limit` leaves of that.
+    /// A task of a part of the `free` resources. `percent` gives that part for the cores (called with 0), the memory
+    /// (1) and the disk (2). `limit` then reduces the size to what a slow machine can prepare in time.
     pub(crate) fn of(
         capacity: &Resources,
         free: &Resources,

@@ -9,7 +9,8 @@ use iono_primitives::{GpuModel, ProviderId};
 /// A provider whose GPUs are checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GpuTarget {
-    /// The seats of its challenge.
+    /// The operators that vote on it: those of its challenge in this slot. An operator appears once for each of its
+    /// seats.
     pub seats: Vec<u32>,
     /// The model that it has registered.
     pub model: GpuModel,

@@ -1,4 +1,5 @@
-//! The usual speeds of a model: the median of its owners.
+//! The *reference* of a GPU model is its usual speed, with which a provider's measured speed is compared. It is the
+//! median over the owners of the providers that have this model.
 
 use std::collections::BTreeMap;
 

@@ -31,7 +31,8 @@ pub fn tally(
     Report { gpus: gpus.collect(), responses: responses.collect() }
 }
 
-/// An outcome needs more than half of all seats. There is no entry unless so many have voted at all.
+/// Counts the votes on one provider's GPUs, one for each seat that has voted. An outcome needs more than half of all
+/// seats, and is `Unknown` otherwise. There is no entry at all unless more than half of the seats have voted.
 fn count_seats(provider: ProviderId, target: &GpuTarget, votes: &[&GpuEntry]) -> Option<GpuEntry> {
     let is_majority = |count: usize| 2 * count > target.seats.len();
     let seats = |count: usize| u8::try_from(count).unwrap_or(u8::MAX);
@@ -56,7 +57,9 @@ fn count_seats(provider: ProviderId, target: &GpuTarget, votes: &[&GpuEntry]) ->
     Some(GpuEntry { cards: median(group.iter().map(|vote| (vote.cards, 1)))?, speed, ..entry })
 }
 
-/// An operator has a response time if others with more than half of their weight have measured it.
+/// An operator's response time: the median, by weight, of what the other operators have measured. `None` unless those
+/// that have measured it hold more than half of the others' weight. The keys of `times` are the operator that measured
+/// and the one that was timed.
 fn count_weights(
     operator: u32,
     set: &OperatorSet,

@@ -1,7 +1,8 @@
 //! What Docker does for a service of a Compose file, and a provider does only if it is asked.
 //!
-//! It travels as a variable of the service, and not as a new version of the manifest. So a provider that does not know
-//! it still runs the service, and a lease there can still be updated.
+//! The tenant asks for this behaviour in the service's environment variable `IONO_COMPOSE`, and not in fields of a new
+//! manifest version. So a provider that does not know the variable still runs the service, and a lease there can still
+//! be updated.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -84,7 +84,8 @@ fn cpu(node: &YamlNode, reader: &mut Reader) -> Option<u32> {
     Some(millicores)
 }
 
-/// Checks the CPU architecture: a name such as `arm64`, or a map from such names to lists of models.
+/// Checks the CPU architecture: a name such as `arm64`, or a map from such names to lists of models. A file that
+/// accepts only `amd64` is noted in the reader. One that accepts both architectures sets no condition.
 fn architecture(node: &YamlNode, reader: &mut Reader) {
     let names: Vec<(Position, &str)> = match &node.value {
         Value::Map(entries) => entries.iter().map(|(key, _)| (key.position, key.name.as_str())).collect(),

@@ -13,7 +13,8 @@ use super::reader::Reader;
 const LEFT_OUT: [&str; 9] =
     ["cache_from", "cache_to", "labels", "no_cache", "platforms", "provenance", "pull", "sbom", "tags"];
 
-/// Reads a folder, or a map with `context`. `lookup` gives the arguments that have no value.
+/// Reads `build`, which is either the path of a folder or a map with that path under `context`. A build argument that
+/// is named without a value gets its value from `lookup`.
 pub(crate) fn read(node: &YamlNode, lookup: Lookup<'_>, reader: &mut Reader) -> Dockerfile {
     if node.as_text().is_none() {
         reader.compose_keys(node, "build", &["context", "dockerfile", "target", "args"], &LEFT_OUT);

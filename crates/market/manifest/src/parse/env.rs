@@ -40,7 +40,8 @@ pub(crate) fn read(node: &YamlNode, reader: &mut Reader) -> BTreeMap<String, Sec
     env
 }
 
-/// Applies a map or a list of `NAME=value` as Compose does: a name alone has the value of `lookup`, or is removed.
+/// Applies a map or a list of `NAME=value` as Compose does: a name without a value gets its value from `lookup`, and is
+/// removed from `variables` if `lookup` has none.
 pub(crate) fn assign(
     variables: &mut BTreeMap<String, Secret>,
     node: &YamlNode,

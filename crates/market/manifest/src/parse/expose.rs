@@ -165,6 +165,7 @@ fn read_protocol(fields: &Fields<'_>, external: u16, clients: &Clients, reader: 
     let text = node.and_then(|node| reader.text(node, "proto")).unwrap_or("tcp").to_ascii_lowercase();
     let position = node.map_or(fields.position, |node| node.position);
     match text.as_str() {
+        // A public TCP port 80 counts as HTTP and goes through the router, unless it has a leased IP address.
         "tcp" if clients.global && external == 80 && clients.ip.is_none() => Protocol::Http,
         "tcp" => Protocol::Tcp,
         "udp" => Protocol::Udp,
@@ -198,6 +199,7 @@ fn read_public_port(fields: &Fields<'_>, provider_chooses: bool, reader: &mut Re
     public_port
 }
 
+/// Reads `accept`: the tenant's own host names, for which the router passes requests to this port.
 fn accept(fields: &Fields<'_>, protocol: Protocol, reader: &mut Reader) -> Vec<String> {
     let Some(node) = fields.get("accept") else { return Vec::new() };
     let mut hosts: Vec<String> = Vec::new();

@@ -21,6 +21,8 @@ pub(crate) fn read(node: &YamlNode, reader: &mut Reader) -> Option<ParsedGpu> {
     let fields = reader.fields(node, "gpu", &["units", "attributes"]);
     let units = fields.require("units", reader)?;
     let count = reader.number(units, "gpu units", 0, u64::from(MAX_GPUS))?;
+
+    // Collect every GPU that the file accepts, as position, vendor and model. An empty model means any.
     let mut choices: Vec<(Position, String, String)> = Vec::new();
     if let Some(node) = fields.get("attributes") {
         let attributes =
@@ -57,6 +59,8 @@ pub(crate) fn read(node: &YamlNode, reader: &mut Reader) -> Option<ParsedGpu> {
             }
         }
     }
+
+    // An order has room for one model, so the first choice counts.
     let count = u8::try_from(count).ok().filter(|count| *count > 0)?;
     if choices.len() > 1 {
         let first = if choices[0].2.is_empty() { "any model of the first vendor" } else { &choices[0].2 };

@@ -1,4 +1,8 @@
 //! Parses `deploy.yaml`: first the sections, then `deployment`, which joins services, profiles and placements.
+//!
+//! A file is in one of two formats: ICL, this network's own, or SDL, that of the Akash network. In both, `services`
+//! describes the containers, a *compute profile* has the resources of one replica, and a *placement* has the conditions
+//! on providers and the prices.
 
 mod compute;
 pub(crate) mod dockerfile;
@@ -42,8 +46,8 @@ pub(crate) fn read(root: &YamlNode) -> Result<Project, Diagnostics> {
     reader.finish(deployment)
 }
 
-/// The only processor that a file accepts by `arch` of a compute profile. Neither order nor lease manifest carries
-/// it, so the tenant has to choose the providers.
+/// The only processor architecture that a file accepts, by `arch` of a compute profile. Neither the order nor the lease
+/// manifest carries this condition, so the tenant has to enforce it by choosing the providers.
 #[must_use]
 pub fn required_architecture(text: &str) -> Option<&'static str> {
     let root = yaml::read(text).ok()?;
@@ -52,8 +56,8 @@ pub fn required_architecture(text: &str) -> Option<&'static str> {
     reader.architecture
 }
 
-/// Whether a file accepts only providers with an attestation, by `attested` of its placement. Neither order nor lease
-/// manifest carries it, so the tenant has to choose the providers.
+/// Whether a file accepts only providers with an attestation, by `attested` of its placement. Neither the order nor the
+/// lease manifest carries this condition, so the tenant has to enforce it by choosing the providers.
 #[must_use]
 pub fn requires_attestation(text: &str) -> bool {
     let Ok(root) = yaml::read(text) else { return false };

@@ -1,4 +1,8 @@
 //! `profiles`: lease time, trust tiers, and `placement` with its conditions and prices.
+//!
+//! ICL is this network's own format of `deploy.yaml`; the other format is that of the Akash network. A provider's
+//! *trust tier* goes from 7, at which it starts, to 1, the best. An order names the worst tier that it accepts, or 0
+//! for any.
 
 use iono_primitives::attributes::Compliance;
 use iono_primitives::money::parse_decimal;
@@ -29,7 +33,9 @@ pub(crate) struct ParsedPlacement {
     pub(crate) region: Region,
     pub(crate) attributes: Attributes,
     pub(crate) strict_region: bool,
+    /// Whether only providers that have passed a challenge of their hardware may bid.
     pub(crate) verified: bool,
+    /// Whether only providers that governance has attested are accepted.
     pub(crate) attested: bool,
     pub(crate) providers: Vec<String>,
     /// Prices of one replica, by compute profile.
@@ -61,15 +67,16 @@ pub(crate) fn settings(fields: &Fields<'_>, format: Format, reader: &mut Reader)
             None => &[],
         };
         for item in items {
-            // A list of tiers means any of them, so the order requires the lowest one.
+            // A list of tiers means any of them, so the order accepts the worst one, which has the highest number.
             trust_tier = trust_tier.max(tier(item, reader).unwrap_or(0));
         }
     }
     ParsedSettings { name, mode: mode.unwrap_or(Mode::Provider), duration, trust_tier }
 }
 
-/// Reads a trust tier: `secured` means tiers 1–3, `community` 1–7, and names such as `secured-2` and `community-5`
-/// a single one. Spheron numbers community tiers from 1, so `community-1` to `community-3` mean tiers 4 to 6.
+/// Reads a trust tier: `secured` means tiers 1–3, `community` 1–7, and names such as `secured-2` and `community-5` a
+/// single one. Returns the highest number among them. Files for the Spheron network number community tiers from 1, so
+/// `community-1` to `community-3` mean tiers 4 to 6.
 fn tier(node: &YamlNode, reader: &mut Reader) -> Option<u8> {
     let text = reader.text(node, "tiers")?;
     let split = text.find(['-', '1', '2', '3', '4', '5', '6', '7']).unwrap_or(text.len());

@@ -13,7 +13,7 @@ use super::reader::{Fields, Reader, excerpt};
 /// Seconds for a service whose `ready` has no `within`.
 const DEFAULT_READY_WITHIN: u32 = 600;
 
-/// The keys that need a later version of the canonical form.
+/// The settings of a service's process. Each one that is set needs a version of the lease manifest after the first.
 pub(crate) struct ParsedProcess {
     pub(crate) init: bool,
     pub(crate) user: Option<User>,
@@ -49,7 +49,8 @@ fn is_never(node: &YamlNode, reader: &mut Reader) -> bool {
     is(["never", "no"])
 }
 
-/// Reads `root`, `1000` or `1000:1000`. Other names are in the image, which Kubernetes does not read.
+/// Reads `root`, `1000` or `1000:1000`. Other user names are refused: only the image's files say which id they have,
+/// and Kubernetes does not look that up.
 fn user(node: &YamlNode, reader: &mut Reader) -> Option<User> {
     let text = reader.text(node, "user")?;
     let user = numeric_user(text);
@@ -113,7 +114,8 @@ fn live(node: &YamlNode, ports: &[ParsedExpose], reader: &mut Reader) -> Option<
     })
 }
 
-/// Reads `path` and `port` of the probe under `key`.
+/// Reads `path` and `port` of the probe under `key`. Without `port`, the probe goes to the service's first HTTP port,
+/// or else to its first TCP port.
 fn request(key: &str, fields: &Fields<'_>, ports: &[ParsedExpose], reader: &mut Reader) -> Option<HttpProbe> {
     let port =
         fields.get("port").and_then(|node| u16::try_from(reader.number(node, "port", 1, 65_535)?).ok());

@@ -17,7 +17,7 @@ use crate::yaml::{Key, Position, Value, YamlNode};
 #[derive(Default)]
 pub(crate) struct Reader {
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// The only processor that a compute profile accepts.
+    /// The processor architecture, if a compute profile accepts only one.
     pub(crate) architecture: Option<&'static str>,
     /// Whether the placement that the services use has `attested: true`.
     pub(crate) attested: bool,
@@ -229,7 +229,8 @@ impl Reader {
         seconds
     }
 
-    /// The name of a volume. Akash allows `_` in it, and engines do not.
+    /// The name of a volume, with `-` in place of `_`. Akash's files may have `_` in it, but container engines do not
+    /// allow that.
     pub(crate) fn volume_name(&mut self, position: Position, written: &str) -> String {
         let name = written.replace('_', "-");
         if rules::label(&name).is_err() {

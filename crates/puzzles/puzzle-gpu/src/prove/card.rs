@@ -18,7 +18,8 @@ pub(super) struct Card {
 impl Card {
     /// The card with this number. Other devices, such as processors, count only on a machine without any card.
     pub(super) fn find(number: u32) -> Result<Self, ProveError> {
-        // While one thread starts PoCL, others would find no device.
+        // The drivers are started once, while other threads wait. Those would find no device while PoCL, the OpenCL
+        // driver for processors, is still starting.
         static DRIVERS: Once = Once::new();
         DRIVERS.call_once(|| drop(devices(CL_DEVICE_TYPE_ALL)));
         let kinds = [CL_DEVICE_TYPE_GPU, CL_DEVICE_TYPE_ALL];

@@ -20,13 +20,13 @@ const SOURCE: &str = concat!(
     include_str!("kernels/products.cl"),
     include_str!("kernels/memory.cl"),
 );
-/// Work-items of a group; every card runs so many.
+/// The number of work-items in an OpenCL work-group. Every card supports this size.
 const GROUP: usize = 64;
 
 /// Words in a card's memory.
 pub(super) type Buffer = opencl3::memory::Buffer<u32>;
 
-/// The kernels. Each takes its buffers, a key, and four numbers of which the first is that of its work-items.
+/// The kernels. Each takes its buffers, a key, and four numbers. The first number says how many work-items run.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Kernel {
     Expand,
@@ -72,7 +72,7 @@ impl Device {
         Ok(unsafe { Buffer::create(&self.context, CL_MEM_READ_WRITE, words, ptr::null_mut()) }?)
     }
 
-    /// Queues a kernel. The buffers must be as large as its comment says.
+    /// Queues a kernel. The buffers must be as large as the kernel's comment in `kernels/*.cl` says.
     pub(super) fn run(
         &self,
         kernel: Kernel,

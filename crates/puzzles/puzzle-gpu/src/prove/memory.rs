@@ -7,7 +7,7 @@ use crate::Puzzle;
 use crate::block::Key;
 use crate::memory::CHUNK_BLOCKS;
 
-/// Buffers of the memory. Many drivers allow a quarter of it for one.
+/// The number of buffers into which the memory is split. Many drivers limit one buffer to a quarter of a card's memory.
 const PARTS: u32 = 8;
 /// Chunks that one run of a kernel fills: 1 GiB. A card with a screen ends kernels that run for seconds.
 const CHUNKS_AT_ONCE: u32 = 1 << 16;

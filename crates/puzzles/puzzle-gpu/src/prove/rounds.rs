@@ -1,5 +1,7 @@
-//! The rounds of a phase. The card hashes the results of a round into a tree, and only its root is kept. In all trees
-//! node 1 is the root, and the children of node n are 2n and 2n + 1.
+//! In a timed phase a card works in equally large *rounds*, each of `size` rows of a matrix product or `size` walks
+//! through memory. The card hashes the results of a round into a Merkle tree, and only its root is kept. A tree over
+//! those roots gives the card's commitment. To *open* a result, which is to show it to a verifier, the card computes
+//! its round again. In all trees node 1 is the root, and the children of node n are 2n and 2n + 1.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +11,8 @@ use crate::block::Key;
 use crate::puzzle::{MAX_ROUNDS, MIN_SIZE, numbered};
 use crate::{Commitment, Digest, Phase, Puzzle};
 
-/// Rounds grow until they take so long. Shorter ones leave the card idle, longer ones make openings slow.
+/// The size of a round is doubled until it takes this long. Shorter ones leave the card idle, longer ones make openings
+/// slow.
 const ROUND_TIME: Duration = Duration::from_millis(20);
 /// The longest time to which rounds grow, since a card with a screen ends kernels that run for seconds.
 const MAX_ROUND_TIME: Duration = Duration::from_millis(400);
@@ -47,6 +50,7 @@ struct Done {
 }
 
 impl<W: Work> Rounds<W> {
+    /// Prepares a phase, and finds the size of rounds that suits the card by timing ever larger ones.
     pub(super) fn new(device: &Device, phase: Phase, work: W) -> Result<Self, ProveError> {
         let nodes = device.buffer(2 * phase.max_size() as usize * DIGEST_WORDS)?;
         let mut rounds = Self { phase, work, size: MIN_SIZE, nodes, done: None };
@@ -56,7 +60,8 @@ impl<W: Work> Rounds<W> {
         while rounds.size < phase.max_size() {
             // A driver may compile a kernel when it first runs at a size, so the faster of two runs counts.
             let time = rounds.time(device, &key)?.min(rounds.time(device, &key)?);
-            // A time that hardly grows with the size is that of a busy processor, not of the card.
+            // `before` is the time of half this size. If the time has not grown by half since, a busy processor has
+            // caused it and not the card, so the size keeps growing.
             if time >= MAX_ROUND_TIME || (time >= ROUND_TIME && time * 2 / 3 >= before) {
                 break;
             }
@@ -96,6 +101,7 @@ impl<W: Work> Rounds<W> {
     ) -> Result<Vec<T>, ProveError> {
         let Done { key, commitment, upper } =
             self.done.as_ref().ok_or(ProveError::TooEarly("work on both phases"))?;
+        // The samples are sorted by round, so that each round is computed only once. Their order is restored below.
         let mut chosen: Vec<_> = commitment.chosen(puzzle, self.phase, nonce).into_iter().zip(0..).collect();
         chosen.sort_unstable();
         let (mut opened, mut present) = (Vec::<(u32, T)>::new(), None);

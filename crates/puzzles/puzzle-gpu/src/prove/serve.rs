@@ -57,7 +57,7 @@ impl Connection {
             }
             Request::Fill { seed, card, card_memory_mib } => {
                 let device = self.card.ok_or(ProveError::TooEarly("select a card"))?;
-                // Its memory is needed for the next one.
+                // The old prover is dropped first, since the new one needs the card's memory.
                 self.prover = None;
                 self.prover = Some(Prover::fill(device, Puzzle::of_card(seed.0, card, card_memory_mib))?);
                 Reply::Filled

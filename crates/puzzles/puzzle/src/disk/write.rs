@@ -38,7 +38,7 @@ impl Disk {
                 let start = Instant::now();
                 file.sync_data()?;
                 time += start.elapsed();
-                // What is read later has to come from the disk.
+                // The written pages are dropped from the page cache, so that later reads have to come from the disk.
                 posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED)
                     .map_err(io::Error::from)?;
             }

@@ -17,7 +17,7 @@ impl Memory {
         let mut memory = Self::empty(puzzle);
         let chunks = held_mib as usize * CHUNKS_PER_MIB as usize;
         let length = chunks * CHUNK_WORDS;
-        // The second allocation would end the process if it failed.
+        // `vec!` would end the process if it could not allocate. So the same amount is first reserved on trial.
         Vec::<u64>::new().try_reserve_exact(length).map_err(|_| PuzzleError::Memory(held_mib))?;
         memory.words = vec![0; length];
         let part = chunks.div_ceil(puzzle.chains().max(1)).max(1);
@@ -36,7 +36,8 @@ impl Memory {
         if in_time { Ok(memory) } else { Err(PuzzleError::Late) }
     }
 
-    /// Writes what is not held to a file.
+    /// Writes the chunks that are not held in memory to a file. This imitates a cheat, to measure how well one is
+    /// found.
     pub(crate) fn keep_rest_on_disk(&mut self, folder: &Path) -> Result<(), PuzzleError> {
         let (mut maker, mut chunk) = (maker(&self.puzzle), vec![0; CHUNK_WORDS]);
         let mut file = tempfile::tempfile_in(folder)?;

@@ -42,7 +42,7 @@ pub(super) const FLEETS: [Fleet; 5] = [
     },
 ];
 
-/// Of which a cheat has half of what it registered.
+/// The resource of which a cheat has only half of what it registered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lack {
     Memory,
@@ -58,9 +58,9 @@ struct Lease {
 /// A fleet at some time.
 pub(super) struct Machines {
     fleet: &'static Fleet,
-    /// What each says it has, and what it has.
+    /// For each machine, the size that it claims and the size that it really has.
     all: Vec<(Size, Size)>,
-    /// When each is back.
+    /// For each machine, the time until which it is offline.
     away_until: Vec<u64>,
     leases: Vec<Lease>,
     pub(super) registered: Resources,
@@ -100,7 +100,8 @@ impl Machines {
         self.leases.iter().map(|lease| lease.holds.sixtieths()).sum()
     }
 
-    /// What is free on each machine at a time, as it says or really. Leases use all that they hold.
+    /// What is free on each machine at a time: of its real size if `really`, and otherwise of its claimed size. Leases
+    /// use all that they hold.
     pub(super) fn free(&self, time: u64, really: bool) -> Vec<Size> {
         let mut free: Vec<Size> =
             self.all.iter().map(|(said, real)| if really { *real } else { *said }).collect();

@@ -1,4 +1,4 @@
-//! One provider among ten operators, slot by slot.
+//! Simulates the challenges of one provider by ten operators, slot by slot.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -185,7 +185,8 @@ impl Run {
         target.vote_without_proof(missing, self.provider(), first_block)
     }
 
-    /// What an answer lacks; `None` if it is late. A cheat is beside the operators, and works for all the time that they allow.
+    /// Plays one round. Returns the bits of the resources that its answer lacks, or `None` if the answer is late. A
+    /// cheat is assumed to have no network delay, and to work for all the time that the operators allow.
     fn round(&mut self, task: Size, parts: &[(usize, Size)], terms: Terms) -> Option<u8> {
         let sizes: Vec<Size> = parts.iter().map(|(_, part)| *part).collect();
         assert!(covers(task, &sizes, terms.max_parts));
@@ -217,6 +218,7 @@ impl Run {
         missing
     }
 
+    /// Lets some seconds go by, in which the pending report may arrive and leases begin and end.
     fn pass(&mut self, seconds: u64) {
         self.time += seconds;
         self.fixture.block += seconds.div_ceil(self.conditions.block_seconds);

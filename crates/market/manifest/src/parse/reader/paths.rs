@@ -5,7 +5,8 @@ use super::{Reader, excerpt};
 use crate::yaml::{Key, Position, Value, YamlNode};
 
 impl Reader {
-    /// Warns of the keys in `left_out`, and refuses all others that are neither `known` nor extensions.
+    /// Checks the keys of a map. Those in `left_out` are ignored with a warning. Any other key is an error, unless it
+    /// is `known` or an extension, which begins with `x-`.
     pub(crate) fn compose_keys(&mut self, node: &YamlNode, context: &str, known: &[&str], left_out: &[&str]) {
         for (key, _) in self.entries(node, context) {
             let name = key.name.as_str();
@@ -22,7 +23,8 @@ impl Reader {
         }
     }
 
-    /// The text of a short form, or that of the first `known` key of a long one.
+    /// Reads a value that is either a plain text (the short form) or a map (the long form). Of a map it returns the
+    /// text under the first key of `known`.
     pub(crate) fn short_or_long<'n>(
         &mut self,
         node: &'n YamlNode,
