@@ -1,4 +1,9 @@
 //! Tenants' marks against providers that have ended a lease for a false reason (SP-9), and how much they count.
+//!
+//! A mark moves no money, and counts for 30 to 60 days. Its *weight* comes from the fees that the tenant has paid.
+//! Against the weight stands the provider's *trust*: a base amount, and a part of its *praise*, which is the money
+//! behind its ratings in proportion to their stars. Other tenants' orders leave the provider out with the chance weight
+//! / (weight + trust).
 
 use std::collections::BTreeMap;
 
@@ -12,15 +17,15 @@ use crate::chain::Chain;
 
 /// The weight of marks that keeps a provider without ratings out of half of all orders.
 pub const BASE_TRUST_CENTS: u64 = 2_500;
-/// A tenth of the money behind good ratings adds to that. It is less than the fees on that money, so a provider that
-/// rents from itself gets its weight no cheaper than a tenant.
+/// Ten cents of praise add one cent of trust. That tenth is less than the fees on the money, so a provider that rents
+/// from itself pays no less for trust than a tenant pays for weight.
 const PRAISE_PER_TRUST_CENT: u64 = 10;
 
 /// The marks of a provider that have not expired.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct FalseEnds {
-    /// Number of owners of escrow accounts that have marked it.
+    /// Number of owners of escrow accounts that have marked the provider.
     pub owners: u64,
     /// The fees that these owners have put behind their marks.
     pub weight_cents: u64,

@@ -1,4 +1,7 @@
 //! What Slark operators have measured: the speeds of providers' GPUs (SP-41), and their own response times (SP-46).
+//!
+//! The operators publish a report for a slot, which is the 24th part of an era. The reports are events of the contract
+//! `Measurements`. A card's speed is compared with the median of all cards of its model.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +26,9 @@ use crate::slark;
 pub struct Measurements {
     /// The reports, by the end of their slot in unix seconds.
     reports: BTreeMap<u64, Report>,
+    /// The median speeds of each model of GPU.
     references: References,
+    /// The time of the newest block, in unix seconds.
     now: u64,
 }
 
@@ -74,12 +79,16 @@ impl Measurements {
         Ok(Self::read(chain, Limit::None).await?.0)
     }
 
-    /// The newest within a limit, and whether those are all.
+    /// Reads the recent measurements, as far as `limit` on the requests for logs allows. Also returns whether they are
+    /// complete.
     #[doc(hidden)]
     pub async fn read(chain: &Chain, limit: Limit) -> Result<(Self, bool)> {
         let (Some(contract), Ok(manager)) = (chain.book.measurements, slark::challenges(chain)) else {
             return Ok((Self::default(), true));
         };
+
+        // Read the reports of the recent eras. `length` is that of a slot in seconds; `first` and `last` are the
+        // numbers under which the contract lists the blocks of its events, one number for 24 slots.
         let length: u64 = manager.slotLength().call().await.or_call("cannot read the slots")?.saturating_to();
         let (_, now) = chain.head().await?;
         let since = now.saturating_sub(length.saturating_mul(REFERENCE_ERAS * SLOTS_PER_ERA));
@@ -93,6 +102,8 @@ impl Measurements {
             (end, Report::unpack(&event.gpus, &event.responses))
         });
         let reports: BTreeMap<u64, Report> = reports.filter(|(end, _)| *end > since).collect();
+
+        // Compute the medians. A model has one only if enough different owners have it, so the owners are read too.
         let entries = || reports.values().flat_map(|report| &report.gpus);
         let measured = entries().filter(|entry| entry.outcome == GpuOutcome::Measured);
         let owners = owners(chain, measured.map(|entry| entry.provider.0).collect()).await?;
@@ -109,6 +120,8 @@ impl Measurements {
             self.latest_first().filter_map(|(age, report)| Some((age, report.gpus.iter().find(is_own)?)));
         let mut checks = checks.filter(|_| provider.gpus() > 0).peekable();
         let (age_seconds, latest) = *checks.peek()?;
+
+        // A check with the outcome `Unknown` leaves the speeds of an earlier check standing. A wrong one voids them.
         let decided = checks.find(|(_, entry)| entry.outcome != GpuOutcome::Unknown);
         let speed =
             decided.filter(|(_, entry)| entry.outcome == GpuOutcome::Measured).map(|(age, entry)| GpuSpeed {
@@ -158,14 +171,14 @@ impl Measurements {
         }
     }
 
-    /// Each with its age.
+    /// The reports, the latest first, each with its age in seconds.
     fn latest_first(&self) -> impl Iterator<Item = (u64, &Report)> {
         self.reports.iter().rev().map(|(end, report)| (self.now.saturating_sub(*end), report))
     }
 }
 
 impl GpuCheck {
-    /// Describes the check for people: the speeds with their age, and the latest result if it has none.
+    /// Describes the check for people: the speeds with their age, and the latest result unless that is `Measured`.
     pub fn describe(&self) -> String {
         let ago = |seconds| format!("{} ago", time::format_span(seconds));
         let speed =

@@ -25,7 +25,7 @@ pub struct Provider {
     pub record: ProviderRecord,
     /// Total capacity; `None` when the stored word is malformed.
     pub capacity: Option<Resources>,
-    /// Zero unless the provider is changing its key.
+    /// The pin of the provider's next TLS key; zero unless the provider is changing its key.
     next_pin: B256,
 }
 
@@ -199,7 +199,8 @@ impl Provider {
     }
 }
 
-/// The average rating in stars; `None` when unrated.
+/// The average rating in stars; `None` when unrated. A profile stores hundredths of a star plus one, so that 0 can mean
+/// unrated.
 pub fn rating(stored: u16) -> Option<f64> {
     stored.checked_sub(1).map(|hundredths| f64::from(hundredths) / 100.0)
 }

@@ -1,4 +1,5 @@
-//! The JSON schemas of types that answers take from `iono-primitives`. That crate is in every program, and so has none.
+//! Stand-ins that give JSON schemas to the types of `iono-primitives` that appear in responses. Every program links
+//! that crate, so it derives no schemas itself.
 #![expect(dead_code, reason = "only the schemas of these types are used")]
 
 use schemars::JsonSchema;

@@ -11,7 +11,8 @@ impl Chain {
         Succession::read(&self.rpc, &self.book).await.or_call("cannot read the market's successor")
     }
 
-    /// The successor, if it is verified and has the authority over SPON. Nothing moves before that.
+    /// The successor, if it is verified and has the authority over SPON; otherwise an error, since nothing can move to
+    /// the next market before that.
     pub async fn open_succession(&self) -> Result<Succession> {
         match self.succession().await? {
             Some(succession) if succession.status == SuccessionStatus::Open => Ok(succession),

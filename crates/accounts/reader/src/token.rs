@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::amount::{Amount, HourlyRate};
 use crate::chain::{CallContext, Chain};
 
-/// Largest number of a market's tokens.
+/// Largest number of a market's tokens. `PaymentTokens` has this limit, since a provider's profile has a bit for each.
 const MAX_TOKENS: u64 = 48;
 /// One dollar in the unit of a token's price.
 pub const DOLLAR: u128 = 100_000_000;
@@ -101,7 +101,8 @@ impl Tokens {
         }
     }
 
-    /// A warning for each feed whose answer is so far from the voted price that it may be another token's feed.
+    /// A warning for each feed whose answer is so far from the voted price that it may be another token's feed. The
+    /// voted price is the one that governance has set in `PaymentTokens`.
     pub fn doubts_about(&self, feeds: &PriceFeeds) -> Vec<String> {
         const MAX_FACTOR: u128 = 2;
         let dollars = |price: u128| format_decimal(U256::from(price), PRICE_DECIMALS);

@@ -1,4 +1,7 @@
 //! Pays out the escrow's ledgers. Anyone may do so, since each payee's receiver is fixed.
+//!
+//! A *ledger* holds what one payee has earned in one token. A provider's ledger also holds the market's fees on those
+//! earnings, until somebody collects them for the foundation.
 
 use alloy::primitives::{Address, U256};
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -155,6 +158,7 @@ async fn collect_from_providers(
     Ok(waiting.iter().map(|(_, fee)| *fee).sum())
 }
 
+/// What a ledger holds: the payee's own earnings, and the market's fees that are not collected yet.
 async fn ledger(chain: &Chain, payee: U256, token: &Token) -> Result<(U256, U256)> {
     let ledger = chain.escrow().ledgerOf(payee, U256::from(token.id)).call().await;
     ledger.or_call("cannot read a ledger").map(|ledger| (ledger.net, ledger.fee))

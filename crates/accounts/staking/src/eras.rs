@@ -1,4 +1,8 @@
 //! The contracts of rewards, the records of closed eras, and what a provider would earn next.
+//!
+//! When an era closes, providers get a *record* of it: their hours online, capacity, stake, tier and rating. Two
+//! rewards follow from a record, *liveness* for the hours online and a *bonus* for the fees of leases. Each of these
+//! two classes has a budget, and if all records together ask for more, their rewards are scaled down.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +26,8 @@ use iono_rewards::{Budget, Class, tiers};
 
 use crate::staking::StakingPools;
 
-/// Basis points as percent, and multipliers and ratings as numbers.
+/// Formats a number of hundredths: 250 gives 2.5. That shows basis points as percent, and stored multipliers and
+/// ratings as plain numbers.
 pub fn hundredths(value: impl Into<u128>) -> String {
     format_decimal(U256::from(value.into()), 2)
 }
@@ -126,6 +131,8 @@ impl Eras {
         Ok(forecasts.collect())
     }
 
+    /// The latest record of each of these providers that has one. Records are events, and the contract says in which
+    /// era to look for each provider's.
     async fn latest_records(&self, providers: &[Provider]) -> Result<BTreeMap<u32, ProviderEraApplied>> {
         let (at, ids) =
             (*self.manager.address(), Vec::from_iter(providers.iter().map(|provider| provider.id)));
@@ -141,9 +148,11 @@ impl Eras {
     }
 }
 
-/// `totals` are those of the latest closed era.
+/// The reward that a record would get in an era with this emission. `totals` are the sums over all records of the
+/// latest closed era, by class and before scaling.
 fn reward_of(rules: &EraRules, record: &ProviderEra, emission: u128, mut totals: [u128; 3]) -> Spon {
     let own = [(Class::Liveness, math::liveness(rules, record)), (Class::Bonus, math::bonus(rules, record))];
+    // The new record may ask for more than all records of that era did, and a part cannot exceed its total.
     for (class, part) in own {
         totals[class as usize] = totals[class as usize].max(part);
     }

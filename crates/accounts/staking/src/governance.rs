@@ -1,4 +1,8 @@
 //! Proposals and votes of the network (SP-52).
+//!
+//! A proposal is a list of calls. Those who have staked SPON with providers vote on it in the contract
+//! `NetworkGovernor`. A proposal that has passed is *queued* in the timelock, which makes the calls when somebody
+//! *executes* it after a delay.
 
 mod changes;
 mod description;
@@ -172,6 +176,8 @@ impl Governance {
         self.advance::<INetworkGovernor::cancelCall>("cancel", number).await
     }
 
+    /// Sends `C`, which queues, executes or cancels a proposal. The governor identifies a proposal by its calls and the
+    /// hash of its description.
     async fn advance<C>(&self, name: &'static str, number: usize) -> Result<ProposalChanged>
     where
         C: SolCall + From<(Vec<Address>, Vec<U256>, Vec<Bytes>, B256)>,
@@ -196,6 +202,7 @@ impl Governance {
         Ok(())
     }
 
+    /// Reads a proposal anew after a transaction, and reports the weight of the vote if the transaction was one.
     async fn changed(&self, proposal: Proposal, sent: StepReceipt) -> Result<ProposalChanged> {
         let proposal = self.read(vec![proposal]).await?.remove(0);
         let votes = sent.event::<INetworkGovernor::VoteCastWithParams>().map(|cast| Spon::from(cast.weight));
@@ -205,7 +212,8 @@ impl Governance {
         Ok(ProposalChanged { proposal, votes, transactions: vec![sent] })
     }
 
-    /// The pools in which the account has shares, as the governor takes them.
+    /// The staking pools in which the account has shares, encoded as the `params` from which the governor counts its
+    /// votes.
     async fn pools(&self) -> Result<Bytes> {
         let (chain, account) = (self.transactor.chain(), self.transactor.address().await?);
         let held = StakingPools::of_providers(chain).shares_of(chain, account).await?;
@@ -226,8 +234,11 @@ impl NetworkProposal {
     fn new(proposal: &Proposal, standing: ProposalStatus, changes: &Changes, now: u64) -> Self {
         let (ProposalStatus { state, until, votes, quorum }, created) = (standing, &proposal.created);
         let left = format_span(until.unwrap_or(now).saturating_sub(now));
+        // `block` says which values the proposal's changes are compared with: the present ones while it can still be
+        // executed, and otherwise those at its creation.
         let (status, block) = match state {
             State::Pending => (format!("the vote begins in {left}"), PRESENT),
+            // The vote on a proposal that began to pass late is extended, for votes against only.
             State::Open if created.voteEnd < U256::from(now) => {
                 (format!("open for {left}, only for votes against"), PRESENT)
             }

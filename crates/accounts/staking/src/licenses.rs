@@ -1,4 +1,8 @@
 //! Licenses of Slark nodes: their sale, and their use by operators (SP-46, SP-48).
+//!
+//! A license is a token that gives weight to a Slark operator, and earns rewards for its owner. The owner *offers* it
+//! to an operator, which *accepts* it and uses it until it is *released*. A license can be promoted to a better tier if
+//! its owner has agreed, and if that tier has a free *place*.
 
 mod license;
 
@@ -203,7 +207,7 @@ impl Licenses {
         Ok(LicensesChanged { licenses: ids, tier: None, banned: None, transactions: vec![sent] })
     }
 
-    /// Ends offers.
+    /// Rejects the offers of these licenses to an operator.
     pub async fn reject(&self, ids: BTreeSet<u32>) -> Result<LicensesChanged> {
         let call = |license| ISlarkRegistry::rejectCall { license };
         self.change_each("reject", "reject", self.registry.address(), ids, call).await

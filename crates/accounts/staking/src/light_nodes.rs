@@ -1,4 +1,8 @@
 //! Light nodes in their registry: what owners and providers change (SP-35).
+//!
+//! A light node is a small machine that a provider rents out as a member of its *subnet*. The contracts call a light
+//! node a *fizz*, so a parameter `fizz` is a light node's number. A lease's *net* is its price without the market's
+//! fees.
 
 pub mod offer;
 mod status;

@@ -1,4 +1,8 @@
 //! Rewards of stakes and licenses: claims, settings of stakers and owners, and closed eras (SP-4, SP-47, SP-49).
+//!
+//! Stakers earn from each provider that they stake with, and owners of licenses earn from their licenses. A part of a
+//! license's earnings is *liquid* and is paid out. The rest can only be delegated, to a provider that the owner
+//! chooses. *Keepers* are Slark nodes that close eras, and that claim rewards for those who have asked for it.
 
 mod classes;
 mod earned;
@@ -150,9 +154,12 @@ impl Rewards {
         Ok(Claimed { account, paid: paid.into(), delegated: delegated.into(), transactions: sent })
     }
 
+    /// The transactions that claim an account's rewards.
     async fn claims(&self, account: Address) -> Result<Vec<Step>> {
         let eras = &self.eras;
         let mut steps = Vec::new();
+
+        // The rewards of stakes. A claim covers a limited number of eras, and `more` says that further ones remain.
         for provider in eras.providers_of(account).await? {
             let claimable =
                 eras.stakes.claimable(provider, account).call().await.or_call("cannot read the rewards")?;
@@ -169,6 +176,8 @@ impl Rewards {
                 ));
             }
         }
+
+        // The earnings of licenses. The part to delegate waits until the owner has chosen a provider.
         let earnings = eras.licenses.earningsOf(account).call().await.or_call("cannot read the earnings")?;
         if !earnings.liquid.is_zero() || (earnings.provider != 0 && !earnings.toDelegate.is_zero()) {
             let call = ILicenseRewards::claimCall { owner: account };
@@ -182,6 +191,8 @@ impl Rewards {
         if earnings.provider == 0 && !earnings.toDelegate.is_zero() {
             self.transactor.report(AccountEvent::EarningsWithoutProvider);
         }
+
+        // A contract holds the foundation's delegations and gets their rewards, so it has to pass them on.
         if eras.chain.book.foundation_delegation == Some(account) {
             let held = IERC20::new(eras.chain.book.spon, &eras.chain.rpc).balanceOf(account).call().await;
             if !held.or_call("cannot read the balance")?.is_zero() || !steps.is_empty() {
@@ -251,7 +262,9 @@ impl Rewards {
         Ok(ClosedEras { era: eras.era, pending, closed: closed.collect() })
     }
 
-    /// At least the `count` closings up to the era `latest`. Some eras are never closed.
+    /// The events of the last `count` closed eras up to the era `latest`, or of all closed eras on a market that does
+    /// not list the blocks of its events. Some eras are never closed, so the search may go back further than `count`
+    /// eras.
     async fn closings(&self, mut latest: u32, count: u32) -> Result<Vec<(EraClosed, Log)>> {
         let (chain, at, mut blocks) = (&self.eras.chain, *self.eras.manager.address(), Vec::new());
         while latest > 0 && blocks.len() < count as usize {

@@ -1,4 +1,7 @@
 //! Stake that judges have seized, and its refunds after a vote gave it back (SP-51).
+//!
+//! A *seizure* is stake that a judge has slashed from a provider's pool. The contract `Arbiter` holds it for a time
+//! before it is *released*. Until then governance can *give it back*, and each staker then claims its own part.
 
 use std::collections::BTreeSet;
 
@@ -46,6 +49,7 @@ pub struct StakeRefunded {
 /// All seized stake that was not released yet, the oldest first.
 pub async fn held(chain: &Chain) -> Result<Vec<HeldStake>> {
     let arbiter = chain.arbiter()?;
+    // Only checks that the market's contracts have seizures at all.
     arbiter.seizureCount().call().await.or_lacking("list of seized stake")?;
     let released = chain.all_events::<SeizureReleased>(*arbiter.address(), [None; 3]).await?;
     let released: BTreeSet<U256> = released.iter().map(|(event, _)| event.seizure).collect();
@@ -89,6 +93,7 @@ async fn refund_steps(chain: &Chain, staker: Address) -> Result<Vec<Step>> {
     let unbonding = chain.all_events::<UnbondingStarted>(chain.book.staking_manager, by_staker).await?;
     let mut steps = Vec::new();
     for Seized { seizure, provider, .. } in given_back_to(chain, staker).await? {
+        // The contract has to be told the staker's unbonding requests in order to refund their part too.
         let own = unbonding.iter().filter(|(event, _)| event.provider == provider);
         let requests = own.map(|(event, _)| event.request).collect();
         let call = IArbiter::claimRefundCall { seizure, staker, requests };

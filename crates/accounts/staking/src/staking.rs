@@ -1,4 +1,8 @@
 //! Stakes and delegations of SPON (SP-3, SP-4, SP-15).
+//!
+//! Each provider, and each operator of the matching quorum, has a *pool* of stake; a parameter `holder` is the number
+//! of that provider or operator. The pool's owner *stakes* and others *delegate*, and both get shares of the pool.
+//! Stake that leaves becomes an unbonding *request*, which can be withdrawn after the unbonding time.
 
 mod pools;
 
@@ -240,8 +244,8 @@ impl Staking {
     }
 }
 
-/// A provider's least stake and half as much again. Below the least it may not bid and its leases do not renew, so one
-/// penalty must not bring it there.
+/// A provider's minimum stake plus half of it. Below the minimum a provider may not bid and its leases do not renew, so
+/// one penalty must not bring it there.
 pub fn with_margin(min_stake: U256) -> U256 {
     min_stake + min_stake / U256::from(2)
 }

@@ -1,4 +1,7 @@
 //! The terms of a provider's subnet of light nodes, and the votes that change them (SP-38).
+//!
+//! A subnet is a provider with the light nodes that it rents out. Its terms say which share of a lease's net, the price
+//! without the market's fees, a light node gets, and how much SPON the node's owner has to delegate to the provider.
 
 use alloy::primitives::aliases::U88;
 use alloy::primitives::{Address, U256};

@@ -49,8 +49,8 @@ async fn tariff_in(chain: &Chain, sender: &Sender, token: &Token) -> Result<Opti
     })
 }
 
-/// Refuses a payment that would leave too little for gas, before its first transaction has cost any. `transactions` is the
-/// number of those that it still takes.
+/// For a key that pays its gas in this token, refuses a payment that would leave too little for gas, before the
+/// payment's first transaction has cost any. `transactions` is the number of transactions that the payment still takes.
 pub async fn require_spendable(
     chain: &Chain,
     sender: &Sender,

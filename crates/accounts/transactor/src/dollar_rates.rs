@@ -14,11 +14,12 @@ use crate::paymaster::GasPayment;
 use crate::tx::StepReceipt;
 use crate::{AccountEvent, Transactor};
 
-/// Providers assume the same by default, in `functions.native_price`.
+/// The price of ether if neither a feed nor a paymaster names one. Providers assume the same by default, in
+/// `functions.native_price`.
 const ASSUMED_ETHER_PRICE: Dollars = Dollars::whole(2_000);
 /// An announced price still holds if the base fee rises to this multiple, which is also what a transaction offers.
 const BASE_FEE_MULTIPLE: u128 = 2;
-/// A command waits no longer for a total that it only shows.
+/// How long a command waits for a total that it only shows, and can do without.
 pub const PRICE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What a market's tokens and ether are worth at present.
@@ -56,7 +57,7 @@ impl DollarRates {
         self.valuation(token, gas).whole_price(token.amount(units))
     }
 
-    /// What gives that total for any amount of the token.
+    /// The prices from which such a total follows for any amount of the token, with this gas.
     pub fn valuation(&self, token: &Token, gas: Gas) -> Valuation {
         Valuation {
             token_price: self.price_of(token),
@@ -151,7 +152,7 @@ impl Transactor {
     }
 }
 
-/// `None` if the read fails or takes too long.
+/// Waits for the read of a price; `None` if it fails or takes too long.
 pub async fn price_within(
     timeout: Duration,
     read: impl Future<Output = Result<WholePrice>>,
@@ -160,7 +161,8 @@ pub async fn price_within(
     price.inspect_err(|error| tracing::debug!(%error, "the total in dollars is not known")).ok()
 }
 
-/// `None` also if the paymaster has no price at the moment, which must not stop a key that pays with ether.
+/// The dollars at which the market's paymaster sells one ether. `None` without a paymaster that takes a token, and also
+/// if the paymaster has no price at the moment, which must not stop a key that pays with ether.
 async fn paymasters_ether_price(chain: &Chain, gas_token: Option<&Token>) -> Option<Dollars> {
     let token = gas_token?;
     let paymaster = ITokenPaymaster::new(chain.book.paymaster.as_ref()?.address, &chain.rpc);

@@ -32,11 +32,12 @@ pub enum AccountEvent {
     Voted { votes: Spon },
     /// The status of a light node lacks its announced prices.
     AnnouncementUnreadable { reason: String },
-    /// Another operation of the same key uses what this one needs.
+    /// The operation waits for a lock that another operation of the same key holds.
     WaitingForTurn,
     /// Logs take many requests, and are cached as they are read.
     LongHistory,
-    /// Blocks of `total` are read. Without a total, records of the contracts are searched.
+    /// `done` of `total` blocks are read. Without a total, a contract's records are searched, and `done` is the last
+    /// id.
     ReadingHistory { done: u64, total: Option<u64> },
     /// The sum of a statement of rewards, before its history is read.
     Claimable { spon: Spon },

@@ -43,7 +43,8 @@ pub enum Shared {
 }
 
 impl Shared {
-    /// The contracts take the lease, order, escrow account or function that a call changes as its first argument.
+    /// The lock for what a call changes. The contracts take the lease, order, escrow account or function that a call
+    /// changes as its first argument, so the lock follows from the contract and that argument.
     pub(crate) fn record_of(contract: Address, call: &[u8]) -> Self {
         let argument = call.get(FIRST_ARGUMENT).unwrap_or_default();
         Self::Record(keccak256([contract.as_slice(), argument].concat())[0])
@@ -84,6 +85,7 @@ impl KeyFolder {
                 Err(TryLockError::Error(_)) => return None,
             }
             sleep(POLL_INTERVAL).await;
+            // A newly mined transaction shows that the lock's holder is at work, so the timeout starts again.
             let block = self.last_block();
             if block != seen_block {
                 seen_block = block;
@@ -93,8 +95,8 @@ impl KeyFolder {
         None
     }
 
-    /// Makes the following reads show what the turn before has changed. They go to the newest block that the RPC has
-    /// named to this process.
+    /// Waits until the RPC has the block of the key's last mined transaction, so that the following reads show what the
+    /// previous turn has changed. Reads go to the newest block that the RPC has named to this process.
     pub async fn catch_up(&self, chain: &Chain) {
         let Some(wanted) = self.last_block() else { return };
         for _ in 0..CATCH_UP_ATTEMPTS {

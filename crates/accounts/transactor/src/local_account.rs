@@ -64,8 +64,9 @@ async fn can_pay(chain: &Chain, ether: U256, signed: &TxEnvelope) -> bool {
     spare >= data_fee.unwrap_or_default()
 }
 
-/// Whatever reason an RPC gives for refusing a signed transaction, it may have passed it on. Callers take the kinds
-/// `Funds` and `Refused` to mean that nothing is paid, so such a refusal never has them.
+/// Turns an RPC's refusal of a signed transaction into an error that warns that it may be mined. Whatever reason the
+/// RPC gives, it may have passed the transaction on. Callers take the kinds `Funds` and `Refused` to mean that nothing
+/// is paid, so this error never has them.
 fn with_doubt(refusal: &Error, hash: B256) -> Error {
     let doubt = format!("transaction {hash} may have arrived: look before you send again");
     let hint = match &refusal.hint {
@@ -113,7 +114,7 @@ impl Account for LocalAccount {
                 return Err(too_little_ether(self.address(), step, ether));
             }
             let nonce_user = self.broadcast(chain, step, &signed).await?;
-            // The node may not know of it yet when the next transaction follows.
+            // The node may not count this nonce as used yet when the next transaction follows.
             self.mark_nonce_used(signed.nonce());
             if nonce_user == NonceUser::ThisTransaction {
                 let raw = Some(signed.encoded_2718());
@@ -159,7 +160,8 @@ impl LocalAccount {
         chain.rpc.get_balance(self.address()).await.ok()
     }
 
-    /// The RPC's estimate. Only its tip has a limit: the chain charges the true base fee, whatever the RPC says.
+    /// The RPC's estimate of the fees. Only its tip has a limit: the chain charges the true base fee, whatever the RPC
+    /// says.
     async fn fees(&self, chain: &Chain, step: &Step) -> Result<Eip1559Estimation> {
         let fees = chain.rpc.estimate_eip1559_fees().await;
         let fees = fees.or_fail(ErrorKind::Rpc, "cannot read the chain's fees")?;
@@ -216,6 +218,7 @@ impl LocalAccount {
         if error.as_error_resp().is_none() || refusal::message_contains(&error, ALREADY_KNOWN) {
             return Ok(NonceUser::ThisTransaction);
         }
+        // "Underpriced" means that a pending transaction has this nonce, and only a block can show which one.
         let is_nonce_in_pool = refusal::message_contains(&error, UNDERPRICED);
         let timeout = if is_nonce_in_pool { MINING_TIME } else { PROPAGATION_TIME };
         if let Some(user) = find_user(chain, self.address(), signed, timeout).await {

@@ -6,7 +6,7 @@ use alloy::sol_types::{SolCall, SolEvent};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// What each step that places an order is doing.
+/// The [`Step::doing`] of each step that places an order.
 pub const ORDERING: &str = "order";
 
 /// A transaction to send.

@@ -91,8 +91,9 @@ impl Transactor {
         self.settings.public_only
     }
 
-    /// A clone for a command that a person may repeat. If the user operation of an interrupted order has happened
-    /// meanwhile, the next order fails once and says so.
+    /// A clone for a command that a person may repeat. An order that was sent as a user operation can still be placed
+    /// after its command was interrupted. If that has happened, the next order fails once and says so, so that the
+    /// person does not rent twice.
     #[must_use]
     pub fn refusing_repeated_orders(&self) -> Self {
         Self { refuses_repeated_orders: true, ..self.clone() }
@@ -152,8 +153,9 @@ impl Transactor {
         }
     }
 
-    /// Hold this from reading a balance until the payment is mined. Otherwise tasks and processes would count on the
-    /// same balance, allowance and permit nonce. Payments take it themselves, so start none meanwhile.
+    /// Locks the account's funds. Hold the lock from reading a balance until the payment is mined. Otherwise tasks and
+    /// processes would count on the same balance, allowance and permit nonce. Methods that pay take this lock
+    /// themselves, so call none of them while you hold it.
     pub async fn lock_funds(&self) -> FundsLock<'_> {
         let among_tasks = self.funds.lock().await;
         let among_processes = match self.sender().await {

@@ -47,16 +47,17 @@ const BASE_GAS: u64 = 21_000;
 /// Each gas limit gets a random addition below this. So two equal transactions have different hashes, and a node
 /// that reports "already known" means this very transaction.
 const GAS_JITTER: u64 = 10_000;
-/// Interval of receipt polls, and the number of polls after which the transaction is looked after.
+/// The interval of polls for a receipt, and the number of polls after which the transaction is sent again, or a browser
+/// wallet's replacement of it is looked for.
 const RECEIPT_POLL: (Duration, u32) = (Duration::from_millis(200), 25);
 
 /// Sends for one account.
 pub struct Sender {
     chain: Chain,
     account: Arc<dyn Account>,
-    /// Set if it takes turns with other processes.
+    /// The key's folder, if this sender takes turns with other processes.
     folder: Option<KeyFolder>,
-    /// Held while the key has a user operation.
+    /// The key's user operations whose outcome is in doubt. The lock is held while one is being sent.
     journal: Arc<tokio::sync::Mutex<Journal>>,
     refuses_repeated_orders: bool,
     dry_run: bool,
@@ -98,7 +99,8 @@ impl Sender {
         &*self.account
     }
 
-    /// Waits until no other operation of the key uses this, and until reads show what the last one has done.
+    /// Waits until no other operation of the key uses `shared`, and until reads show what the last one has done. The
+    /// turn lasts until the returned file is dropped.
     #[doc(hidden)]
     pub async fn take_turn(&self, shared: Shared) -> Option<File> {
         let turn = self.lock(shared).await;
@@ -152,7 +154,8 @@ impl Sender {
         if self.dry_run {
             return self.plan_step(step).await;
         }
-        // Of two commands that close one lease, the second is thus refused in its simulation, which costs no gas.
+        // Steps that change the same record take turns. Of two commands that close one lease, the second is thus
+        // refused in its simulation, which costs no gas.
         let _turn = self.take_turn(Shared::record_of(step.to, &step.input)).await;
         self.execute(&step, &mut None).await.map(Some)
     }
@@ -201,7 +204,8 @@ impl Sender {
         }
         let sent = self.submit_in_turn(step, self.request(step).with_gas_limit(gas_limit)).await?;
         *offered = Some(Nonce::Transaction(sent.nonce));
-        // Nodes take only one pending transaction of a delegated account, so that keeps its turn.
+        // Nodes take only one pending transaction of an account that has code by EIP-7702. So such an account keeps its
+        // turn until the receipt, while any other gives it up here.
         let _turn = (delegation != Delegation::None).then_some((journal, nonce_turn));
         self.wait_for_receipt(step, sent).await
     }
@@ -229,7 +233,8 @@ impl Sender {
         if operations.journal.is_empty() { Ok(()) } else { operations.acknowledge(purpose).await }
     }
 
-    /// It needs the turn of the key's nonce, since other processes change the journal too.
+    /// A sender of user operations with the newest journal. The caller has to hold the turn of the key's nonce, since
+    /// other processes change the journal too.
     fn operation_sender<'a>(&'a self, journal: &'a mut Journal) -> OperationSender<'a> {
         journal.reload(self.folder.as_ref());
         OperationSender {
@@ -265,7 +270,8 @@ impl Sender {
             return self.send_last(step).await;
         }
         let gas_limit = self.gas_limit(&step, &request).await?;
-        // The account may be delegated, so it keeps its turn until the receipt.
+        // The account may have code by EIP-7702, and then nodes take only one pending transaction of it. So it keeps
+        // its turn until the receipt.
         let _journal = self.journal.lock().await;
         let _nonce = self.lock(Shared::Nonce).await;
         let sent = self.submit_in_turn(&step, request.with_gas_limit(gas_limit)).await?;
@@ -297,6 +303,7 @@ impl Sender {
         self.submit_in_turn(step, request).await
     }
 
+    /// Signs and broadcasts a transaction. The caller holds the turn of the key's nonce.
     async fn submit_in_turn(&self, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
         let sent = self.account.send(&self.chain, step, request).await?;
         if let Some(folder) = &self.folder {
@@ -305,8 +312,9 @@ impl Sender {
         Ok(sent)
     }
 
-    /// What two new storage slots cost on this chain. A bill that is zero at the estimate may be positive a second later,
-    /// and then writes them in the ledger. Unused gas is not paid.
+    /// The gas that a call's limit gets beyond its margin in percent: what two new storage slots cost on this chain. A
+    /// lease's bill that is zero at the estimate may be positive a second later, and the call then writes two slots of
+    /// a ledger. Unused gas is not paid.
     async fn extra_gas(&self) -> u64 {
         // Nobody has an allowance for their own tokens, so this fills a new slot. It is never sent.
         let spon = IERC20::new(self.chain.book.spon, &self.chain.rpc);

@@ -1,4 +1,7 @@
 //! The version of the rules by which Slark nodes check providers, and from when providers need a speed.
+//!
+//! A provider's *speed* is the number of tasks a second that it has registered for one of its cores. Challenges hold it
+//! to that speed.
 
 use alloy::primitives::Address;
 use iono_bindings::{IChallengeRules, Stage};
@@ -41,7 +44,7 @@ pub async fn schedule(client: &Client, version: u32, from_era: u32) -> Result<St
     client.send(Step::new("schedule_rules", "schedule the rules", contract(client.chain())?, &call)).await
 }
 
-/// Ends the puzzles without a speed from an era on. Era 0 cancels that.
+/// From an era on, a provider that has registered no speed gets no puzzles and counts as not ready. Era 0 cancels that.
 pub async fn require_speed(client: &Client, from_era: u32) -> Result<StepReceipt> {
     let call = IChallengeRules::requireSpeedCall { fromEra: from_era };
     client.send(Step::new("require_speed", "require a speed", contract(client.chain())?, &call)).await

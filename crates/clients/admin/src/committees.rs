@@ -1,4 +1,8 @@
 //! Gives powers to committees, limits them, and overrules what they decide.
+//!
+//! A committee is a group of owners of SPON who vote on *motions*. A *power* is a contract that acts on a committee's
+//! decisions, such as those on complaints about providers or on flags of functions. Some powers have a *pool* of SPON,
+//! from which their committee can pay.
 
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::{ICases, ICommittees, IComplaints, IFunctionFlags, IFunctionJudge, IPool, ISwapReserve};

@@ -62,7 +62,7 @@ impl<'a> Council<'a> {
         send_described(self.client, vec![step]).await
     }
 
-    /// Lets the council use the timelock.
+    /// Lets the council schedule and execute any call of the timelock, and so govern without a vote of the network.
     pub async fn empower(&self) -> Result<Changes> {
         let steps = COUNCIL_ROLES.map(|(name, _)| {
             let call = ITimelock::grantRoleCall { role: keccak256(name), account: self.contract };

@@ -17,7 +17,7 @@ use serde::Serialize;
 
 use crate::SPON_DECIMALS;
 
-/// The split with which a schedule leaves the parts to the rules of the era.
+/// A split of all zeros in a schedule means that the split in the rules of the era applies.
 pub(crate) const SPLIT_OF_RULES: [u16; 4] = [0; 4];
 
 /// The schedule of emission.

@@ -1,4 +1,5 @@
-//! What a client puts around a connection: the count of its requests, and a snapshot's cache of calls.
+//! Two wrappers around an RPC connection. One counts its requests. The other caches the calls of a snapshot, which is a
+//! connection that reads all state at one block.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -22,8 +23,8 @@ pub(super) fn with_counted_requests(provider: &DynProvider) -> DynProvider {
     })
 }
 
-/// Wraps a connection so that it sends equal calls only once. It has to be pinned to a block, so that no result
-/// changes.
+/// Wraps a connection so that it sends equal calls only once. The connection has to be pinned to a block, so that no
+/// result changes.
 pub(super) fn with_cached_calls(pinned: &DynProvider) -> DynProvider {
     let transport = pinned.client().transport().clone();
     let cache = Arc::new(CallCache { transport, results: Mutex::default() });

@@ -1,4 +1,8 @@
 //! Reads much state in few requests: many calls at once, lists in pages, and the searches of `MarketLens`.
+//!
+//! A *search* asks the contract `MarketLens`, the lens, which ids match a condition, such as being an order of certain
+//! escrow accounts. The lens goes through the ids in ascending order. One call returns a page, which ends after 10,000
+//! ids, after 512 matches, or when the call has little gas left.
 
 use alloy::contract::SolCallBuilder;
 use alloy::eips::BlockId;
@@ -28,15 +32,17 @@ pub enum Matches {
 #[derive(Default, Clone, Serialize, Deserialize)]
 struct Searched {
     ids: Vec<u64>,
+    /// The highest id that was searched; 0 before the first page.
     last: u64,
 }
 
 impl Searched {
+    /// The id with which the next page begins.
     fn from(&self) -> U256 {
         U256::from(self.last) + U256::ONE
     }
 
-    /// Returns whether there are more pages.
+    /// Adds the matches of a page, and returns whether there are more pages.
     fn add(&mut self, page: &Found) -> Result<bool> {
         if (page.more && page.next <= self.from()) || self.ids.len() > MAX_ENTRIES {
             return Err(Error::new(ErrorKind::Rpc, format!("{CANNOT_READ}: a search does not advance"))
@@ -82,7 +88,8 @@ impl Chain {
         view_many(&self.rpc, contract, &calls, BlockId::latest()).await.or_fail(ErrorKind::Rpc, CANNOT_READ)
     }
 
-    /// All pages of a list, by the position of their first entry; `None` if the contract lacks the function.
+    /// Reads all pages of a list; `None` if the contract lacks the function. `page_from` makes the call for the page
+    /// that begins at a position.
     #[doc(hidden)]
     pub async fn list<T, C: SolCall<Return = Vec<T>>>(
         &self,
@@ -138,8 +145,8 @@ impl Chain {
         self.search_after(std::future::ready(0), page_from, matches).await
     }
 
-    /// [`Chain::search`] without the ids up to `skipped`, of which none matches. That number may take requests, so it is
-    /// awaited only for a search of several pages that is not cached.
+    /// [`Chain::search`] without the ids up to `skipped`, of which the caller knows that none matches. Finding that
+    /// number may take requests, so it is awaited only for a search of several pages that is not cached.
     #[doc(hidden)]
     pub async fn search_after<C: SolCall<Return = Found>>(
         &self,
@@ -148,6 +155,8 @@ impl Chain {
         matches: Matches,
     ) -> Result<Option<Vec<u64>>> {
         let Some(lens) = self.book.market_lens else { return Ok(None) };
+
+        // Continue where a cached search has ended. The call for its first page identifies a search.
         let cache = self.cache.as_ref().filter(|_| matches == Matches::Fixed);
         let mut cache =
             cache.map(|cache| (cache, cache.file(&(lens, Bytes::from(page_from(U256::ZERO).abi_encode())))));
@@ -155,11 +164,15 @@ impl Chain {
             Some((cache, file)) => cache.load(file).await.unwrap_or_default(),
             None => Searched::default(),
         };
+
+        // A long search reports its progress at intervals.
         let (mut interval, mut is_first) = (Interval::start(), true);
         let mut report = |searched: &Searched| {
             let is_first = std::mem::take(&mut is_first);
             (self.on_progress)(Progress { done: searched.last, total: None, is_first });
         };
+
+        // Read page after page. `is_long` is set once the search is known to take more than one.
         let mut skipped = (searched.last == 0).then_some(skipped);
         let mut is_long = false;
         loop {
@@ -168,13 +181,16 @@ impl Chain {
                 return Ok(None);
             };
             is_long |= page.more;
+
+            // After the first page of a long search, drop that page and start again behind the ids that cannot match.
             if let Some(skipped) = skipped.take().filter(|_| is_long) {
                 searched.last = skipped.await;
                 if searched.last > 0 {
                     continue;
                 }
             }
-            // More than one page is worth caching: search the blocks that may be cached, and then the rest.
+            // A long search is worth caching. So search the state of the anchor first, the newest block that may be
+            // cached, and save that result. The outer loop then searches the newer ids at the latest block.
             if let Some((cache, file)) = cache.take_if(|_| is_long) {
                 let mut reached = None;
                 while let Some(anchor) = cache.anchor().await {

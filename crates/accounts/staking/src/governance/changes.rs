@@ -37,12 +37,15 @@ use super::{
 /// The block for changes that are compared with the present values.
 pub(super) const PRESENT: u64 = u64::MAX;
 
-/// What calls refer to.
+/// Describes calls. It holds what the descriptions need from the chain, such as the values that a call replaces.
 pub(super) struct Changes {
     book: AddressBook,
     tokens: Tokens,
+    /// Each version of the market's terms, oldest first; empty unless a call sets the terms.
     terms: Vec<(TermsSet, Log)>,
+    /// Each version of the rules of eras, oldest first; empty unless a call sets the rules.
     rules: Vec<(RulesSet, Log)>,
+    /// The proposals of new providers that the calls approve or reject, by their number.
     applicants: BTreeMap<U256, ProviderProposed>,
 }
 
@@ -50,10 +53,15 @@ impl Changes {
     /// Reads what these calls refer to.
     pub(super) async fn load(chain: &Chain, calls: &[Call]) -> Result<Self> {
         let book = chain.book.clone();
+
+        // A call to `Amendments` wraps further calls, which are described too.
         let amended = calls.iter().filter(|call| Some(call.to) == book.amendments);
         let amended =
             amended.filter_map(|call| economy_changes::amendment(&call.data)).flat_map(|(_, calls)| calls);
         let calls: &Vec<Call> = &amended.chain(calls.iter().cloned()).collect();
+
+        // Only the events that these calls need are read. A contract lists the blocks of its events by subject: terms
+        // and rules under 0, and a provider's proposal under its number. Without a subject there is nothing to read.
         let data_for = |to: Address| calls.iter().filter(move |call| call.to == to).map(|call| &call.data);
         let subject_if =
             |to, selector: [u8; 4]| data_for(to).any(|data| data.starts_with(&selector)).then_some(0);
@@ -77,7 +85,7 @@ impl Changes {
         Ok(Self { book, tokens, terms, rules, applicants })
     }
 
-    /// One line for each call. Terms and rules are compared with those of a block.
+    /// One line for each call. New terms and rules are compared with those that applied in `block`.
     pub(super) fn describe(&self, calls: &[Call], block: u64) -> Vec<String> {
         let describe = |Call { to, ether, data }: &Call| {
             let words = self.known(*to, data, block).filter(|_| ether.is_zero()).unwrap_or_else(|| {
@@ -94,8 +102,10 @@ impl Changes {
         calls.iter().map(describe).collect()
     }
 
+    /// A call in words; `None` if it is not understood, so that it is shown as raw data.
     fn known(&self, to: Address, data: &[u8], block: u64) -> Option<String> {
-        // Tokens have names too, which they choose themselves.
+        // The address book also names tokens, by names that they choose themselves. A token must not pass for one of
+        // the market's contracts below.
         if to != self.book.spon && self.book.tokens.values().any(|token| *token == to) {
             return None;
         }
@@ -339,6 +349,7 @@ fn punishment(call: &IPenalties::punishCall) -> String {
     )
 }
 
+/// The last of the events up to and including this block.
 fn at_block<E>(events: &[(E, Log)], block: u64) -> Option<&E> {
     events.iter().rfind(|(_, log)| log.block_number <= Some(block)).map(|(event, _)| event)
 }

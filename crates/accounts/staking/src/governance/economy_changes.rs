@@ -36,7 +36,8 @@ pub fn describe_split(split: &FeeSplit) -> String {
     )
 }
 
-/// The step in words, and the amendment's calls.
+/// Decodes a call to `Amendments`, whose changes need four votes, called steps. Returns the step in words, and the
+/// calls that the amendment makes after the last step.
 pub(super) fn amendment(data: &[u8]) -> Option<(String, Vec<Call>)> {
     let IAmendments::approveCall { step, targets, calls } =
         IAmendments::approveCall::abi_decode(data).ok()?;
@@ -45,7 +46,7 @@ pub(super) fn amendment(data: &[u8]) -> Option<(String, Vec<Call>)> {
     Some((format!("step {step} of 4 of an amendment ({name})"), calls.collect()))
 }
 
-/// `name` is the contract's key in the address book.
+/// A call in words; `None` if it is not understood. `name` is the called contract's key in the address book.
 pub(super) fn describe(book: &AddressBook, tokens: &Tokens, name: &str, data: &[u8]) -> Option<String> {
     // Tokens choose their own names, so only those of contracts are shown.
     let named =
@@ -128,6 +129,7 @@ pub(super) fn describe(book: &AddressBook, tokens: &Tokens, name: &str, data: &[
     })
 }
 
+/// A call to a *power* in words. A power is a contract that acts on a committee's decisions, such as a fund.
 fn power(name: &str, data: &[u8]) -> Option<String> {
     if let Ok(call) = ICases::setDepositCall::abi_decode(data) {
         return Some(format!("ask for a deposit of {} SPON for a case of {name}", Spon(call.tokens.to())));

@@ -27,7 +27,7 @@ const FIELDS: [(&str, &str); 19] = [
     ("accuracy", "bp to exceed, by tier of licenses"),
 ];
 
-/// A number or a table.
+/// One rule of eras. Its value is a number or a table.
 pub struct Rule {
     /// The rule's name in commands, such as `bonus-bp`.
     pub name: String,

@@ -63,6 +63,7 @@ impl State {
 
 pub(super) struct Proposal {
     pub(super) number: usize,
+    /// The block in which the proposal was made.
     pub(super) block: u64,
     pub(super) created: ProposalCreated,
 }

@@ -1,4 +1,9 @@
 //! The optional distributor with the classes base, GPU, VPN and rent (ST-12).
+//!
+//! The distributor is the contract `ClassRewards`. For each era it splits a budget into one *pot* for each class, and
+//! the providers that have *entered* a class share its pot equally. A provider enters the latest closed era, and can
+//! claim its share once a later era is closed. In the classes VPN and rent it gets at most its *credit*, which is half
+//! of the market's fees on that work.
 
 use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolCall as _;
@@ -39,7 +44,8 @@ pub struct Class {
     pub members: u32,
     /// What the provider gets if nobody else enters.
     pub share: Spon,
-    /// Half of its fees, less what it got for them.
+    /// The most that the provider can still get in this class: half of its counted fees, less what it has got for them.
+    /// `None` in the classes without such a limit.
     pub credit: Option<Spon>,
 }
 
@@ -56,6 +62,7 @@ impl Rewards {
         let credits = [None, None, Some(standing.vpnCredit.to::<u128>()), Some(standing.rentCredit.to())];
         let classes = NAMES.into_iter().zip(credits).enumerate().map(|(index, (class, credit))| {
             let (pot, members) = (pots.tokens[index], pots.members[index]);
+            // `standing.classes` has a bit for each class that the provider has entered.
             let share = pot * u128::from(standing.classes >> index & 1) / u128::from(members.max(1));
             let share = Spon(share.min(credit.unwrap_or(share)));
             Class { class, pot: Spon(pot), members, share, credit: credit.map(Spon) }
@@ -70,7 +77,9 @@ impl Rewards {
         })
     }
 
-    /// Counts the fees of a provider and its exit in all tokens, has the era before paid, and enters the latest.
+    /// Enters a provider in the classes of the latest closed era. The same transaction first adds to its credits the
+    /// fees of the provider and of its VPN exit in all enabled tokens, and pays its share of the era that it entered
+    /// before.
     pub async fn enter_classes(&self, provider: u32, exit: Option<Address>) -> Result<Classes> {
         let (id, exit, tokens) =
             (U256::from(provider), exit.unwrap_or_default(), self.transactor.tokens().await?);
@@ -86,7 +95,7 @@ impl Rewards {
         .await
     }
 
-    /// Has the entered era paid, if a later one is closed.
+    /// Pays a provider its share of the era that it has entered, if a later era is closed.
     pub async fn claim_classes(&self, provider: u32) -> Result<Classes> {
         let call = IClassRewards::claimCall { provider: U256::from(provider) };
         self.send_for_classes(provider, Step::new("claim_classes", "claim", self.distributor()?, &call)).await

@@ -1,4 +1,8 @@
 //! What an account earned in each era, from the events of those eras.
+//!
+//! An event has what a license earned, but of a provider's pool only what all stakers earned together. The account's
+//! part of that follows from its *checkpoints*: the staking contract stores a staker's shares at the end of each era in
+//! which they changed.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,7 +21,8 @@ use serde::Serialize;
 
 use crate::eras::Eras;
 
-/// Number of listed blocks above which reading their logs may take long. It stands for no time: each can take a request.
+/// Number of blocks with events above which reading their logs may take long, since each can take a request. It stands
+/// for no span of time, so it is the same on fast chains.
 const FEW_BLOCKS: u64 = 8;
 /// Checkpoints of a pool that are read at first; most stakers have few.
 const FIRST_CHECKPOINTS: u32 = 8;
@@ -39,7 +44,7 @@ pub(super) struct EarnedQuery<'a> {
     account: Address,
     providers: Vec<U256>,
     first_era: u32,
-    /// For the licenses; the stakes have the same blocks.
+    /// The query for the events of the account's licenses. The events of stakes are in the same blocks.
     logs: LogQuery,
 }
 
@@ -90,7 +95,10 @@ impl<'a> EarnedQuery<'a> {
         Ok(earned.collect())
     }
 
+    /// What the account got of a pool's reward for one era, with the commission if it owns the provider.
     fn share_of(&self, event: &RewardsShared, points: &[ShareCheckpoint]) -> Earned {
+        // Only shares that were held throughout the era earn: those at its start, less those unstaked during it. Shares
+        // with an earlier nonce than the pool's were lost.
         let (before, later) = points.split_at(points.partition_point(|point| point.era < event.era));
         let start =
             before.last().filter(|point| point.nonce == event.nonce).map_or(U256::ZERO, |point| point.shares);
@@ -110,6 +118,8 @@ impl<'a> EarnedQuery<'a> {
     async fn checkpoints(&self) -> Result<BTreeMap<U256, Vec<ShareCheckpoint>>> {
         let (chain, staker) = (&self.eras.chain, self.account);
         let mut points: BTreeMap<U256, Vec<_>> = self.providers.iter().map(|id| (*id, Vec::new())).collect();
+        // Their number is unknown, so they are read in growing batches. Only a pool that has filled the last batch is
+        // asked again, and a position past the end answers with era 0.
         let mut positions = 0..FIRST_CHECKPOINTS;
         while positions.start < self.eras.era {
             let unfinished = points.iter().filter(|(_, read)| read.len() == positions.start as usize);

@@ -89,8 +89,8 @@ struct Holding {
 }
 
 impl Rewards {
-    /// The rewards of an account, with what it earned in the last `count` eras. If that takes long, the claimable sum is
-    /// reported before.
+    /// The rewards of an account, with what it earned in the last `count` eras. If reading those eras may take long, an
+    /// event reports the claimable sum first.
     pub async fn statement(&self, account: Address, count: u32) -> Result<RewardStatement> {
         let eras = &self.eras;
         let providers = Vec::from_iter(eras.providers_of(account).await?);
@@ -118,7 +118,8 @@ fn each<C>(providers: &[U256], call: impl Fn(U256) -> C) -> Vec<C> {
     providers.iter().copied().map(call).collect()
 }
 
-/// Leaves out the pools that the account has left with all its rewards.
+/// The account's parts in the pools of these providers, without the pools in which it has neither shares nor unclaimed
+/// rewards, unless it owns the provider.
 async fn holdings(eras: &Eras, ids: &[U256], staker: Address) -> Result<Vec<Holding>> {
     let (chain, book) = (&eras.chain, &eras.chain.book);
     let (shares, claims, owners) = tokio::try_join!(
@@ -135,6 +136,7 @@ async fn holdings(eras: &Eras, ids: &[U256], staker: Address) -> Result<Vec<Hold
     Ok(holdings.collect())
 }
 
+/// Adds to each holding what its shares are worth, the provider's commission, and a forecast of the next era.
 async fn pools(eras: &Eras, holdings: Vec<Holding>, staker: Address) -> Result<Vec<RewardPool>> {
     let (chain, at, era) = (&eras.chain, *eras.stakes.address(), U256::from(eras.era + 1));
     let ids = Vec::from_iter(holdings.iter().map(|holding| holding.provider));
@@ -185,6 +187,7 @@ async fn commission_changes(eras: &Eras, ids: &[U256], era: U256) -> Result<Vec<
     for (id, stored) in ids.iter().zip(stored) {
         let pairs: Vec<(U256, U256)> = match stored {
             Some(stored) => stored.fromEras.into_iter().zip(stored.bps).collect(),
+            // { => A contract that lacks this function has the changes only as events.
             None => {
                 let set =
                     chain.all_events::<CommissionSet>(at, [topic(id.saturating_to()), None, None]).await?;

@@ -1,4 +1,8 @@
 //! The trust tiers, and where a provider stands between them (SP-6 to SP-8).
+//!
+//! Tier 1 is the best. A provider's *record* of an era has its uptime, completed leases, response time and rating. The
+//! provider is promoted after several eras in a row whose records meet the next tier's requirements, and demoted after
+//! several that miss those of its own tier.
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
@@ -133,7 +137,8 @@ impl Rewards {
         Ok(stakes.await?.into_iter().map(|[wei]| wei.into()).collect())
     }
 
-    /// Markets of earlier releases take a provider without ratings for one with three stars.
+    /// Whether this market spares a provider without ratings the tiers' requirement of a rating. Markets of earlier
+    /// releases count such a provider as having three stars.
     async fn exempts_unrated(&self) -> Result<bool> {
         let manager = *self.eras.manager.address();
         let answer =
@@ -149,11 +154,16 @@ impl Rewards {
         let tier = provider.profile.trust_tier.clamp(1, WORST);
         let is_unrated = provider.profile.rating == 0 && self.exempts_unrated().await?;
         let forecast = eras.forecasts(rules, &[provider]).await?.remove(&id);
+
+        // The eras in a row in which the provider has met the next tier (`above`), or missed its own (`below`). They no
+        // longer count if its tier has changed since its latest record.
         let progress =
             eras.manager.providerProgress(U256::from(id)).call().await.or_call("cannot read the tier")?;
         let (above, below) = if progress.tier == tier { (progress.above, progress.below) } else { (0, 0) };
         let record = forecast.as_ref().map(|forecast| &forecast.record);
         let streaks = tiers::Streaks::of(rules);
+
+        // `stakes` begins with tier 1, so the next better tier is at the index `tier - 2`. Tier 1 has none.
         let mut promotion = None;
         if let Some(needed) = tier.checked_sub(2).and_then(|index| stakes.get(usize::from(index))) {
             let mut missing = missing(rules, record, tier - 1, is_unrated);

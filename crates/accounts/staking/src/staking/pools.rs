@@ -1,4 +1,7 @@
 //! Staking pools of providers and of operators: shares and unbonding requests (SP-3, SP-4, SP-15).
+//!
+//! A parameter `holder` is the number of the provider or operator whose pool is meant. Both contracts have the
+//! interface of `StakingManager`, which calls that number `provider`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -16,8 +19,8 @@ use iono_transactor::tx::StepReceipt;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// Minimum number of accepted shares, in thousandths of the current rate: the pool may earn or be slashed before
-/// the transaction is mined.
+/// The fewest shares that a delegation accepts, in thousandths of what its tokens buy at present. The price of a share
+/// may change before the transaction is mined.
 const MIN_SHARES_PERMILLE: u64 = 990;
 
 /// The staking pools of providers or of operators; each kind has its own contract.
@@ -117,7 +120,7 @@ impl StakingPools {
         Ok(self.shares_for(holder, tokens).await? * U256::from(MIN_SHARES_PERMILLE) / U256::from(1_000))
     }
 
-    /// The pools in which an account has shares, with their number.
+    /// The pools in which an account has shares, each with the number of those shares.
     pub(crate) async fn shares_of(&self, chain: &Chain, staker: Address) -> Result<Vec<(U256, U256)>> {
         let count = self.count(chain).await?;
         let pools =
@@ -129,6 +132,8 @@ impl StakingPools {
         Ok(pools.into_iter().zip(shares).filter(|(_, shares)| !shares.is_zero()).collect())
     }
 
+    /// Asks `MarketLens` in which of the first `count` pools a staker has or had shares; `None` on markets of earlier
+    /// releases, which lack that search.
     async fn search_pools(&self, chain: &Chain, staker: Address, count: u32) -> Result<Option<Vec<u64>>> {
         let page = |from| poolsOfCall { staking: self.address(), staker, from, last: U256::from(count) };
         chain.search(page, Matches::Changing).await

@@ -1,4 +1,5 @@
-//! Requests to the bundlers of a market, by ERC-7769. Each bundler replaces another that fails.
+//! Requests to the bundlers of a market, by ERC-7769. A bundler is a service that sends the user operations of ERC-4337
+//! to the chain. If one fails, the next is asked.
 //!
 //! A bundler is not trusted. What it estimates has a limit, and only the chain says whether an operation has happened.
 
@@ -88,7 +89,7 @@ impl Bundlers {
         Ok(Self(bundlers))
     }
 
-    /// The name of the one that comes second; `None` if there is only one.
+    /// The name of the bundler that is tried second; `None` if there is only one.
     pub(super) fn runner_up(&self) -> Option<String> {
         self.0.get(1).map(Bundler::name)
     }
@@ -109,7 +110,8 @@ impl Bundlers {
         Err(errors)
     }
 
-    /// Gives it to all of them, since the one that has taken it may have dropped it. It can happen only once.
+    /// Gives a signed operation to all bundlers, since the one that has taken it may have dropped it. Its nonce lets
+    /// the operation happen only once.
     pub(super) async fn send_again(&self, operation: &UserOperation) {
         let sending: Vec<_> = self.0.iter().map(|bundler| bundler.send(operation)).collect();
         join_all(sending).await;

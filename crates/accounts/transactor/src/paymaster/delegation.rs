@@ -1,4 +1,7 @@
 //! The code of a key's account, by EIP-7702.
+//!
+//! A key can *delegate* its account to a contract, whose code then runs at the key's address. A user operation, and so
+//! a paymaster, needs such code. This has nothing to do with delegating stake.
 
 use alloy::eips::eip7702::{Authorization, SignedAuthorization};
 use alloy::primitives::{Address, U256};
@@ -21,7 +24,7 @@ pub enum Delegation {
 }
 
 impl Delegation {
-    /// Reads it from the chain. A contract has none.
+    /// Reads an account's delegation from the chain. A contract has none.
     pub async fn of(chain: &Chain, account: Address) -> Result<Self> {
         let code = chain.rpc.get_code_at(account).await.or_fail(ErrorKind::Rpc, "cannot read the account")?;
         Ok(match delegate_in(&code) {

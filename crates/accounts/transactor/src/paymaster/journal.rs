@@ -1,7 +1,9 @@
-//! The operations that a key has signed, and whose outcome nobody has been told.
+//! The user operations (ERC-4337) that a key has signed, and whose outcome its user has not been told.
 //!
 //! A signed operation stays valid until its nonce is used, whatever a bundler says. So after a crash or a failure it may
 //! happen at any time, and the user repeats a command without knowing. The journal lets that command find out.
+//!
+//! An operation is *pending* while its nonce is unused. Afterwards it is *decided*: it has happened, or never will.
 
 use alloy::primitives::B256;
 use iono_error::ErrorKind;
@@ -11,14 +13,16 @@ use serde::{Deserialize, Serialize};
 use super::user_operation::Fees;
 use crate::key_folder::KeyFolder;
 
-/// This many seconds after an operation was found to be decided, a command is no longer taken for the repetition of an earlier one.
+/// How long a decided operation stays in the journal. After that, a command with the same purpose no longer counts as
+/// its repetition.
 const REPETITION_SECONDS: u64 = DAY;
 
 /// The key's operations in doubt, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Journal {
     operations: Vec<SignedOperation>,
-    /// The name of the bundler that is asked first. So one that hangs, or whose operations are never mined, delays only one.
+    /// The name of the bundler that is asked first. It changes after a failure, so a bundler that hangs, or whose
+    /// operations are never mined, delays only one operation.
     pub(super) preferred_bundler: Option<String>,
 }
 
@@ -97,7 +101,7 @@ impl Journal {
         self.operations.retain(|operation| operation.nonce != nonce);
     }
 
-    /// Notes which operations are decided, and forgets those that were so long ago.
+    /// Notes which operations are decided, and forgets those that were decided [`REPETITION_SECONDS`] ago or earlier.
     pub(super) fn refresh(&mut self, next_nonce: u64, now: u64) {
         for operation in &mut self.operations {
             // A re-org can make an operation pending again.

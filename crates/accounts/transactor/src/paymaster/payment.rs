@@ -30,7 +30,8 @@ const ORDER_GAS_LIMIT: GasUse = GasUse { transactions: 1, gas: 500_000, new_slot
 const PAYMENT_GAS_LIMIT: GasUse = GasUse { transactions: 1, gas: 300_000, new_slots: 7 };
 /// The limit of a transaction that closes a lease or withdraws.
 const EXIT_GAS_LIMIT: GasUse = GasUse { transactions: 1, gas: 200_000, new_slots: 2 };
-/// A payment leaves the tokens for this many such operations. So the last of them is possible at five times the price.
+/// A payment leaves enough tokens in the account for this many operations that close a lease or withdraw. So one such
+/// operation is still possible at five times the price of gas.
 const RESERVED_OPERATIONS: u64 = 5;
 /// A first payment takes a new escrow account, an approval, and the payment itself.
 pub const FIRST_PAYMENT_TRANSACTIONS: u64 = 3;
@@ -88,7 +89,7 @@ impl GasPayment {
         }
     }
 
-    /// What an account has to hold for them.
+    /// What an account has to hold in order to send these transactions.
     pub fn required(&self, costs: GasCosts, used: GasUse) -> Amount {
         match self {
             Self::Ether => Amount::ether(costs.required_wei(used)),
@@ -188,6 +189,8 @@ pub(super) fn required_wei_as_operations(costs: GasCosts, calls: GasUse) -> U256
     costs.required_wei(as_operations(calls, OPERATION_GAS_LIMITS))
 }
 
+/// What calls use when they are sent as operations. A rollup's fee for data is estimated by the number of transactions,
+/// so an operation counts as several.
 fn as_operations(calls: GasUse, gas_per_operation: u64) -> GasUse {
     GasUse {
         transactions: calls.transactions.saturating_mul(OPERATION_SIZE_MULTIPLE),

@@ -67,7 +67,7 @@ pub(super) struct Fees {
 }
 
 impl UserOperation {
-    /// What its paymaster advances.
+    /// The price of all the operation's gas limits, which its paymaster has to advance.
     pub(super) fn max_cost_wei(&self) -> U256 {
         self.limits.total() * U256::from(self.fees.max_fee_per_gas)
     }
