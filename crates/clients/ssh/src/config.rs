@@ -1,4 +1,5 @@
-//! The files that OpenSSH needs: the server's key, `known_hosts`, and an entry for each host.
+//! The files with which OpenSSH connects to a lease: the key of the SSH server that `iono` runs on the tenant's
+//! machine, a `known_hosts` with that key, and a configuration entry for each host.
 
 use std::fs::DirBuilder;
 use std::io;
@@ -13,7 +14,7 @@ use russh::keys::ssh_key::private::Ed25519Keypair;
 
 /// The user name that stands for the image's own user.
 pub(crate) const IMAGE_USER: &str = "default";
-/// All hosts have one key, under this name.
+/// The name of the server's key in `known_hosts`. Every host is served by the same local server, so all share one key.
 const KEY_ALIAS: &str = "iono";
 
 /// A replica as a host of OpenSSH.
@@ -73,6 +74,9 @@ impl SshFolder {
             self.host_key()?.public_key().to_openssh().or_fail(ErrorKind::Setup, "cannot encode the key")?;
         let known_hosts = self.0.join("known_hosts");
         write(&known_hosts, &format!("{KEY_ALIAS} {key}\n"))?;
+
+        // OpenSSH gives `ProxyCommand` to a shell, so each word is quoted. It also expands `%`, which is therefore
+        // doubled.
         let words =
             host.proxy_command.iter().map(|word| Ok(format!("'{}'", one_line(word)?.replace('\'', r"'\''"))));
         Ok(vec![
@@ -94,7 +98,7 @@ impl SshFolder {
         write(&entry, &format!("Host {}\n  {}\n", host.name, self.options(host)?.join("\n  ")))?;
         let include = format!("Include {}", quoted(&self.0.join("hosts/*.conf").to_string_lossy())?);
         let add = || {
-            // It is often a link to a file among the user's other settings.
+            // The configuration is often a symbolic link. Its target is replaced, so that the link stays.
             let path = user_config.canonicalize().unwrap_or_else(|_| user_config.to_owned());
             let old = match std::fs::read(&path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
@@ -106,7 +110,7 @@ impl SshFolder {
             path.parent()
                 .map(|folder| DirBuilder::new().recursive(true).mode(0o700).create(folder))
                 .transpose()?;
-            // Below a `Host` line it would count for that host only.
+            // The `Include` goes first in the file. Below a `Host` line it would count for that host only.
             iono_files::replace(&path, OWNER_ONLY, &[include.as_bytes(), b"\n\n", &old].concat())
         };
         let doing = format_args!("cannot change {}", user_config.display());

@@ -39,7 +39,8 @@ struct Connection {
 
 type Handled<T = ()> = std::result::Result<T, russh::Error>;
 
-/// Requests are only confirmed here. The channel's task gets them too.
+/// The handlers of requests on a channel, such as for a terminal or a shell, only reply with success or failure. The
+/// channel's task in [`session::run`] receives the same requests, and carries them out.
 impl Handler for Connection {
     type Error = russh::Error;
 

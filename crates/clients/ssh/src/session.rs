@@ -11,7 +11,8 @@ const STDERR: u32 = 1;
 /// The exit status of OpenSSH's own failures.
 const FAILED: u32 = 255;
 
-/// Gets the terminal's type, and the arguments of the shell. A login shell would replace the image's `PATH`.
+/// Starts a shell in the container. `$1` is the terminal's type, and the other arguments go to the shell. It is no
+/// login shell, since that would replace the image's `PATH`.
 const SHELL_SCRIPT: &str = r#"
 [ -z "$1" ] || export TERM="$1"
 shift
@@ -45,14 +46,15 @@ pub(crate) async fn run(replica: &Replica, user: Option<&str>, channel: Channel<
             Some(FAILED)
         }
     };
-    // They fail only if the client has gone.
+    // Errors of these last replies are ignored: they fail only if the client has gone.
     if let Some(status) = status {
         drop(replies.eof().await.and(replies.exit_status(status).await));
     }
     drop(replies.close().await);
 }
 
-/// `None` if the client closes the channel first.
+/// Reads the client's requests until one asks for a shell, a command or SFTP. Returns the command line for the
+/// container and the size of the terminal, if the client wants one; `None` if the client closes the channel first.
 async fn read_command(requests: &mut ChannelReadHalf) -> Result<Option<(Vec<String>, Option<TtySize>)>> {
     let mut terminal = String::new();
     let mut tty = None;
@@ -79,7 +81,7 @@ async fn read_command(requests: &mut ChannelReadHalf) -> Result<Option<(Vec<Stri
     }
 }
 
-/// A client without a terminal of its own sends zeros.
+/// The terminal's size. A client without a terminal of its own sends zeros, and gets the default size.
 fn size(rows: u32, columns: u32) -> TtySize {
     match (u16::try_from(rows), u16::try_from(columns)) {
         (Ok(rows @ 1..), Ok(columns @ 1..)) => TtySize { rows, columns },
@@ -87,7 +89,8 @@ fn size(rows: u32, columns: u32) -> TtySize {
     }
 }
 
-/// Returns the exit status; `None` if the client closes the channel first.
+/// Copies input and output between the SSH channel and the shell in the container. Returns the exit status; `None` if
+/// the client closes the channel first.
 async fn relay(
     ShellSession { input, mut output }: ShellSession<Error>,
     requests: &mut ChannelReadHalf,
@@ -104,7 +107,8 @@ async fn relay(
                 }
                 Some(_) => continue,
             };
-            // A command that has ended may have output left.
+            // Sending fails once the command has ended. That is ignored, since its remaining output still has to be
+            // relayed.
             drop(input.send(message).await);
         }
     };

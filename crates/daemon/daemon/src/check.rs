@@ -67,7 +67,8 @@ impl Findings {
         self.0.iter().all(|finding| finding.ok)
     }
 
-    /// Checks a daemon's folder and its database. After `None`, further checks must not run, since they write there.
+    /// Checks a daemon's folder and its database. If this returns `None`, the caller must run no further checks:
+    /// opening the store would create files in a folder whose disk may be missing.
     pub async fn check_folder(
         &mut self,
         folder: &DataFolder,

@@ -80,7 +80,8 @@ impl Daemon {
         let store = settings.open_store().await?;
         let sender =
             Sender::start(&rpc, store.clone(), key.clone(), &chain.sender, &health, &shutdown).await?;
-        // The sender has locked the key by now. That comes first, since its error names the other process.
+        // Starting the sender has locked the hot key. The store is claimed only after that, so that a second daemon
+        // fails at the key's lock, whose error names the process that holds it.
         store.claim().await?;
         iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
         book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
@@ -93,8 +94,9 @@ impl Daemon {
         Ok(daemon)
     }
 
-    /// Has the chain show that this daemon has run, so that missing state counts as lost from now on. A daemon whose
-    /// state is in no folder calls this once it has created that state.
+    /// Makes sure that the hot key has sent a transaction. That proves on the chain that this daemon has run, so a
+    /// later start takes missing state for lost, and not for a first start. [`Daemon::start_in`] does this for a daemon
+    /// with a folder. A daemon whose state is elsewhere calls it once it has created that state.
     pub fn note_first_start(&self) {
         let trace = leave_trace_on_chain(self.rpc.clone(), self.sender.clone());
         self.shutdown.spawn_cancellable("first start", trace);

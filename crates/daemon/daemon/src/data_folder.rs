@@ -1,7 +1,10 @@
 //! The `data_dir` of a daemon whose state the chain cannot restore: that of a holder, an indexer or an exit.
 //!
-//! An empty folder is a first start only while the hot key has never sent a transaction. So that this holds also for
-//! a daemon that has had nothing to send, each sends one to itself.
+//! The mount point of a missing disk looks like the empty folder of a first start. The chain tells the two apart: an
+//! empty folder is a first start only if the hot key has never sent a transaction. A daemon may have nothing to send,
+//! so one whose key is unused sends an empty transaction to itself when it starts.
+//!
+//! A folder in use also gets a *mark*, a small file that names the folder's [`Owner`].
 
 use std::fs::{self, File};
 use std::io;
@@ -67,7 +70,7 @@ pub struct AcceptedLoss {
     data_dir: PathBuf,
 }
 
-/// Tells a file from another one that has got its name.
+/// Identifies a file regardless of its path, so that the daemon notices when another file takes its database's place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FileIdentity {
     device: u64,
@@ -123,8 +126,8 @@ impl DataFolder {
         Ok(identity)
     }
 
-    /// Returns when the folder no longer has the database that was opened. It opens no file, so strangers cannot
-    /// cause that by using up the daemon's descriptors.
+    /// Returns when the folder no longer has the database that was opened. It reads only metadata and opens no file.
+    /// Otherwise strangers could make the folder look gone, by using up the daemon's file descriptors with connections.
     pub(crate) async fn wait_until_gone(&self, opened: FileIdentity) {
         while self.identity().is_ok_and(|found| found == opened) {
             tokio::time::sleep(LOOK_PAUSE).await;
@@ -150,7 +153,7 @@ impl DataFolder {
     fn judge(&self, account: Address, history: History) -> Result<FolderState> {
         let evidence = Evidence { state_is_expected: history.has_run, state_is_present: self.has_state()? };
         match self.marked(account).inspect(evidence) {
-            // A mark is written last, so a folder that has one has had all the rest.
+            // The mark is written after the state is created, so a marked folder without state has lost it.
             Ok(FolderState::Marked) if !evidence.state_is_present => {}
             Err(FolderError::Missing { .. }) => {}
             other => return Ok(other?),
@@ -180,9 +183,12 @@ impl DataFolder {
         Ok(FileIdentity { device: database.dev(), inode: database.ino() })
     }
 
+    /// Creates the subfolders and the database that are missing, and then marks the folder.
     fn create_missing(&self, account: Address) -> Result<()> {
         let marked = self.marked(account);
         let evidence = Evidence { state_is_expected: false, state_is_present: false };
+        // With this evidence, the inspection refuses only another owner's folder. It does so before anything is
+        // written.
         marked.inspect(evidence)?;
         self.create_missing_entries().map_err(|error| unusable(&self.path, error))?;
         marked.open(evidence)?;

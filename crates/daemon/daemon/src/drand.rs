@@ -1,5 +1,8 @@
-//! Seeds of a market that takes them from a drand network. A seed follows from the signature of a round, which any
-//! relay can provide: the contract verifies it.
+//! A *seed* is the random value of a block, from which the contracts make their draws. A market takes its seeds either
+//! from block hashes or from drand, a public network that publishes a signature in each numbered round.
+//!
+//! With drand, an operator has to submit the signature of the round that follows the block. It can fetch that from any
+//! relay, since the contract verifies it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +49,8 @@ async fn is_used(provider: &DynProvider, randomness: Address) -> Result<bool> {
     }
 }
 
-/// Refuses a configuration that does not match the market's source of seeds. `setting` has the URL of the relay.
+/// Refuses a configuration that does not match the market's source of seeds. `setting` is the name of the setting for
+/// the relay's URL, which the error tells the owner to set or remove.
 fn check_config(uses_drand: bool, has_relay: bool, setting: &str) -> Result<()> {
     match (uses_drand, has_relay) {
         (true, false) => bail!("this market's seeds are drand's: set {setting} to the URL of a relay"),
@@ -103,8 +107,9 @@ impl Drand {
         Ok(self.fetch("latest").await?.round)
     }
 
-    /// Waits until the round for a block is published and then for `turn`; returns the call that submits the
-    /// block's seed, or `None` when another operator has done so.
+    /// Prepares the call that submits a block's seed. It waits until the block's round is published, and then for
+    /// `turn`, a random delay that keeps all operators from submitting at once. Returns `None` if another operator has
+    /// submitted the seed by then.
     ///
     /// # Errors
     /// When chain or relay do not answer, or the relay's signature is malformed.

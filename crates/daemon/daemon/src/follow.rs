@@ -13,8 +13,8 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// What a daemon does with the chain's updates.
 pub trait ChainHandler: Send + 'static {
-    /// Whether the daemon's state follows from all logs since the deployment, so that those of added contracts are read
-    /// too.
+    /// Whether the daemon's state follows from all logs since the deployment. If so, and the daemon follows a contract
+    /// that its store has not followed before, the follower goes back to read that contract's earlier logs.
     const KEEPS_ALL_LOGS: bool = false;
 
     /// Calls [`Follower::commit`] and changes the daemon's state accordingly. An error fails the health check
@@ -24,8 +24,8 @@ pub trait ChainHandler: Send + 'static {
     /// Starts what is due, after an update that reached the chain's newest block.
     fn on_head(&mut self, number: u64, timestamp: u64) -> impl Future<Output = ()> + Send;
 
-    /// The time for which nothing but a log can give the daemon work. On a fast chain it gets other blocks only after
-    /// that time, or after [`iono_chain::MAX_REST`] if that is shorter.
+    /// How long the daemon has no work unless a log arrives. On a fast chain the follower rests meanwhile: it delivers
+    /// blocks without such a log only after this time, or after [`iono_chain::MAX_REST`] if that is shorter.
     fn idle_time(&self) -> Duration {
         Duration::ZERO
     }
@@ -70,7 +70,8 @@ pub(crate) async fn follow(
     handler.stop().await;
 }
 
-/// Handles other events until there is an update. They do not cancel the follower, so many cannot delay it.
+/// Handles the daemon's other events until the follower has an update. The follower's future lives across those events,
+/// so a flood of them cannot restart it again and again.
 async fn next_update(follower: &mut Follower, handler: &mut impl ChainHandler) -> Result<Update, ChainError> {
     let mut next = pin!(follower.next());
     loop {

@@ -25,7 +25,8 @@ pub struct Peers {
 
 /// How connections are kept to public addresses.
 struct PublicOnly {
-    /// For endpoints without a proxy. The other client may reach a proxy on a private address.
+    /// The client for endpoints that are reached without a proxy. Its resolver refuses private addresses. Requests
+    /// through a proxy use `Peers::client` instead, since the proxy itself may have a private address.
     direct: Client,
     proxies: Matcher,
 }

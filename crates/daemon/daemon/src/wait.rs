@@ -7,7 +7,7 @@ use std::time::Duration;
 /// transaction.
 pub async fn wait_random(longest: Duration) {
     let millis = u64::try_from(longest.as_millis()).unwrap_or(u64::MAX);
-    // Each state has new random keys.
+    // Each `RandomState` has new random keys, so the hash is a random number.
     let random = RandomState::new().hash_one(millis);
     tokio::time::sleep(Duration::from_millis(random % millis.saturating_add(1))).await;
 }

@@ -46,7 +46,8 @@ pub fn parse<T: DeserializeOwned>(
         insert(&mut table, &path, value).ok_or(SettingsError::Override(key))?;
     }
     table.try_into().map_err(|cause| match toml::from_str::<T>(text) {
-        // Only the file alone has line numbers.
+        // The merged table has no line numbers. If the file alone gives the same error, that one is reported with its
+        // line.
         Err(alone) if alone.message() == cause.message() => in_file(alone),
         _ => SettingsError::Parse {
             place: format!("{place} with the overrides of environment and --set"),
@@ -65,7 +66,7 @@ pub fn parse_assignment(assignment: &str) -> Result<(String, Value), SettingsErr
     Ok((key.trim().to_owned(), parse_value(value.trim())))
 }
 
-/// Names the line, but does not show it.
+/// An error that names the line's number. It does not quote the line, which may hold a password.
 fn error_in_file(place: &str, text: &str, mut cause: toml::de::Error) -> SettingsError {
     let before = cause.span().and_then(|span| text.as_bytes().get(..span.start)).unwrap_or_default();
     let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();

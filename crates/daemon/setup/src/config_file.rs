@@ -75,7 +75,8 @@ impl ConfigFile {
         self.path == Path::new(SYSTEM_FOLDER).join(format!("{}.toml", self.program.name))
     }
 
-    /// The file's text, unless the file is missing or is as an installer or `init` wrote it.
+    /// The file's text, if the owner has a configuration of their own. `None` if the file is missing, or is still the
+    /// template that an installer or `init` wrote.
     pub(crate) fn owners_text(&self) -> Result<Option<String>> {
         let text = match std::fs::read_to_string(&self.path) {
             Ok(text) => text,

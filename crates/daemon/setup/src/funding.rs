@@ -39,7 +39,8 @@ pub(crate) fn ether(wei: U256) -> Amount {
     Amount { units: wei, decimals: 18, symbol: "ether".to_owned() }
 }
 
-/// The wei that a hot key has to get. One that is above its daemon's limit gets nothing, so a second run sends nothing.
+/// The wei that a hot key has to get. `low_balance_wei` is the balance below which its daemon warns. A key that has at
+/// least that gets nothing, so a second run of the setup sends nothing.
 pub(crate) fn hot_key_top_up(balance_wei: U256, low_balance_wei: U256) -> U256 {
     if balance_wei >= low_balance_wei {
         return U256::ZERO;

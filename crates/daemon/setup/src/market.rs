@@ -21,7 +21,7 @@ pub(crate) async fn find(config: &ChainConfig, named: Option<&str>) -> Result<Ad
         None => AddressBook::load(named)?,
     };
     if let Some(stored) = stored {
-        // Other daemons of this machine may use the file.
+        // A stored address book is never replaced, since other daemons of this machine may use the file.
         let is_same = stored.chain_id == book.chain_id && stored.escrow == book.escrow;
         ensure!(
             is_same,

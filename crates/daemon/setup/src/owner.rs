@@ -1,4 +1,6 @@
-//! The owner's account. Its transactions are sent with its key, or written to a file if it signs elsewhere.
+//! The owner's account. Its transactions are sent with its key, or written to a file if it signs elsewhere, as a Safe
+//! does. For such an owner the transactor makes dry runs: an operation ends with an error that carries the *plan* of
+//! the transactions which it would have sent.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -78,7 +80,8 @@ impl Owner {
         self.address.context(NAME_THE_OWNER)
     }
 
-    /// The result of an operation of the client. `None` if its transactions were kept for [`Self::write_unsigned`].
+    /// Passes on the outcome of an operation that sends transactions. If that was a dry run for an owner who signs
+    /// elsewhere, its plan is kept for [`Self::write_unsigned`], and the result is `None`.
     pub fn sent<T>(&mut self, outcome: Result<T, impl Into<anyhow::Error>>) -> Result<Option<T>> {
         let error: anyhow::Error = match outcome {
             Ok(result) => return Ok(Some(result)),

@@ -56,6 +56,7 @@ impl Setup {
         let owner_key = owner::open_key(&args.owner).await?;
         let file = ConfigFile::lock(program, path).await?;
 
+        // Keep the owner's configuration, or else draft a new one with the values of the command line.
         let mut draft = None;
         let text = match file.owners_text()? {
             Some(text) => {
@@ -273,8 +274,9 @@ impl Setup {
         self.file.is_the_services()
     }
 
-    /// Completes the report with the commands that start the daemon. `outcome` is that of the steps on the chain.
-    /// For an owner who signs elsewhere, they end at the first transaction on whose result the next ones depend.
+    /// Completes the report with the commands that start the daemon. `outcome` is the result of the steps on the chain.
+    /// For an owner who signs elsewhere, those steps stop at the first transaction whose result the later ones need.
+    /// The transactions so far are then written to a file, and the owner runs the setup again after sending them.
     pub fn finish(mut self, outcome: Result<()>) -> Result<Report> {
         self.owner.sent(outcome)?;
         if let Some(to_do) = self.owner.write_unsigned()? {

@@ -33,7 +33,9 @@ pub(crate) fn unix_now(offset: Duration) -> u64 {
     iono_time::machine_unix_now() + offset.as_secs()
 }
 
-/// The offset after a step. `chain_lead` is how far the chain's latest block is ahead of the machine's clock.
+/// The offset after the user has moved the clock by `step`. `chain_lead` is how far the chain's latest block is ahead
+/// of the machine's clock. If a request to Anvil has moved the chain beyond the devnet's clock, the step counts from
+/// the chain's time.
 pub(crate) fn offset_after(step: Duration, offset: Duration, chain_lead: Duration) -> Result<Duration> {
     let start = if chain_lead > offset + MAX_DRIFT { chain_lead } else { offset };
     let new_offset = start.saturating_add(step);

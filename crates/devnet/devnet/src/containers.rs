@@ -55,7 +55,8 @@ impl<'a> Containers<'a> {
 
     pub(crate) async fn remove(&self) -> Result<()> {
         for number in &self.provider_numbers {
-            // It also removes a lease's firewall rules and secrets, but it fails if the provider's data is damaged.
+            // `provider uninstall` also removes the leases' firewall rules and secrets. It fails if the provider's data
+            // is damaged, so Docker's objects are removed below in any case.
             let _ = self.uninstall(*number).await;
         }
         self.for_each(&["ps", "--all"], &["rm", "--force", "--volumes"]).await?;
@@ -68,7 +69,8 @@ impl<'a> Containers<'a> {
         let name = providers::name(provider_number);
         let mut command = programs::command(Program::Provider.name())?;
         command.arg("--config").arg(self.folder.config_file(&name)).args(["uninstall", "--force"]);
-        // It deletes the programs that are installed below this folder, where there are none.
+        // `uninstall` also deletes the programs that are installed below `--root`. This folder has none, so the user's
+        // installed programs stay.
         command.arg("--root").arg(self.folder.daemon(&name));
         programs::output(&mut command, "provider uninstall").await
     }

@@ -1,4 +1,9 @@
-//! What the commands do: start, stop, delete, change and describe the devnet of a home.
+//! What the commands do: start, stop, delete, change and describe the devnet of a *home*, the folder in which `iono`
+//! keeps its configuration.
+//!
+//! A *supervisor* in the background runs the chain and the daemons. A command writes its request into a file of the
+//! devnet's folder, and reads the answer from the supervisor's status file. The supervisor holds a lock on that folder,
+//! which shows whether the devnet runs.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -114,6 +119,8 @@ impl Devnet {
             let request_id = self.write_request(services)?;
             return self.wait_for_answer(request_id, progress).await;
         }
+
+        // Clear away what a killed supervisor, a failed first start or an interrupted deletion has left.
         self.end_processes().await;
         if self.folder.state().exists() && !self.folder.saved_chain().exists() {
             progress(Progress::Step("deleting the rest of a devnet that has no chain"));
@@ -246,8 +253,8 @@ impl Devnet {
         Ok(turn)
     }
 
-    /// The port of the devnet's chain, if the devnet exists. What is left of a failed first start has no port, so that
-    /// the user can name another.
+    /// The port of the devnet's chain, if the devnet exists. The remains of a failed first start do not count as a
+    /// devnet, so that the user can name another port.
     fn chain_port(&self) -> Option<u16> {
         let exists = self.is_running() || self.folder.saved_chain().exists();
         let state = State::read(&self.folder).ok()??;
@@ -357,7 +364,8 @@ impl Devnet {
     }
 
     async fn delete_stopped(&self) -> Result<()> {
-        // Without the saved chain the next start finishes an interrupted deletion.
+        // The saved chain goes first. If the deletion is interrupted, the next start finds a state without a chain, and
+        // deletes the rest.
         folder::remove(&self.folder.saved_chain())?;
         Containers::of(&self.folder).remove().await?;
         self.folder.delete()

@@ -31,8 +31,8 @@ pub fn manifest() -> String {
 pub(crate) async fn provide(folder: &Folder, status: &StatusFile) -> Result<()> {
     let contents = Contents::of_this_machine().await?;
     let fingerprint = contents.fingerprint();
-    // All devnets share the image. Of two that made it at once, one would prune the other's. A single devnet has no need
-    // for the lock, so it also starts where that cannot be taken.
+    // All devnets share the image. If two made it at once, one would prune the other's, so they take turns. A failure
+    // to lock is ignored, since a single devnet does not need the lock.
     let _lock = MachineLock::take().await.ok();
     if fingerprint_of(IMAGE).await.as_ref() != Some(&fingerprint) {
         status.begin_step(&format!("making the image {IMAGE}"));

@@ -114,8 +114,9 @@ impl Network {
         self.provider_changes.remove(&number).unwrap_or_default()
     }
 
-    /// Writes a daemon's configuration: the shipped file with the listed deviations, its places in this devnet, and then
-    /// `toml`. It names the key `hot-key` in the daemon's folder.
+    /// Writes a daemon's configuration from three layers: the shipped file with the deviations of `iono-presets`, the
+    /// daemon's paths and ports in this devnet, and then `toml`. The caller has to make the key `hot-key` in the
+    /// daemon's folder.
     pub(crate) fn configure(&mut self, program: Program, name: &str, toml: &str) -> Result<Daemon> {
         self.configure_in_layers(program, name, &[toml.to_owned()])
     }
@@ -140,7 +141,7 @@ impl Network {
         Ok(Daemon { program, name: name.to_owned(), config_file, config, telemetry_port, clock_offset_file })
     }
 
-    /// The settings that every daemon has.
+    /// The paths and ports of a daemon in this devnet, as TOML. Every daemon has these settings.
     fn places(&self, name: &str, telemetry_port: u16) -> String {
         let own_folder = self.folder.daemon(name);
         format!(

@@ -1,8 +1,9 @@
 //! An address at which the containers of leases reach ports of the devnet.
 //!
-//! Providers keep containers away from this machine and from private networks, but not from the networks for examples
-//! (RFC 5737). So one such address lies in a network namespace of its own, and passes connections on to the same port of
-//! the loopback address. The namespace has no name: it ends with the supervisor, and takes its link with it.
+//! A provider's firewall keeps containers away from this machine's own addresses and from private networks, but not
+//! from the ranges that RFC 5737 reserves for documentation. So the supervisor makes a network namespace with one such
+//! address, and links it to this machine by a veth pair. It listens there, and passes each connection on to the same
+//! port of the loopback address. The namespace has no name: it ends with the supervisor, and takes its link with it.
 
 use std::fs::File;
 use std::io;
@@ -88,6 +89,7 @@ fn ip(arguments: &str) -> io::Result<()> {
     Err(io::Error::other(format!("`ip {arguments}` failed: {}", reason.trim())))
 }
 
+/// Copies between a container's connection, here called `transactor`, and the same port of the loopback address.
 async fn pass_on(mut transactor: TcpStream, port: u16) -> io::Result<()> {
     let mut server = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
     transactor.set_nodelay(true)?;

@@ -33,7 +33,8 @@ pub(crate) fn choose(
     })
 }
 
-/// The chain's port of a new devnet. One that replaces another keeps its port, since another devnet may have the usual.
+/// The chain's port for a new devnet. Unless the user names one, a devnet that replaces another takes over that one's
+/// port, since the usual port may belong to the devnet of another home.
 pub(crate) fn for_new_chain(requested: Option<u16>, of_replaced_devnet: Option<u16>) -> Result<u16> {
     let port = requested.or(of_replaced_devnet).unwrap_or(USUAL_CHAIN_PORT);
     if CHAIN_PORTS.contains(&port) {

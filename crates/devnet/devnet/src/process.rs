@@ -18,8 +18,8 @@ const STATE_FIELD: usize = 3;
 const THREAD_COUNT_FIELD: usize = 20;
 const START_TIME_FIELD: usize = 22;
 
-/// Identifies one process. The system gives a process id out again. With the boot and the start time, no signal reaches
-/// another process.
+/// Identifies one process. The system reuses process ids, so the id of the boot and the process's start time are kept
+/// too. They keep a signal from reaching a later process with the same id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Process {
     pid: u32,

@@ -1,4 +1,5 @@
-//! The ports and addresses of a devnet, apart from its chain's port. Devnets in different slots share none of them.
+//! Several devnets can run on one machine. A *slot* is the set of ports and addresses that one of them uses, apart from
+//! its chain's port. Devnets in different slots share none of them.
 //!
 //! The names of containers, Docker networks, bridges and firewall chains need no slot. They derive from the chain id,
 //! which each devnet draws at random.
@@ -33,8 +34,8 @@ const USUAL_LEASE_PORTS_PER_PROVIDER: u16 = 100;
 /// give to leases.
 const USUAL_SHADOWSOCKS_PORTS: RangeInclusive<u16> = 21_000..=21_999;
 
-/// The second byte of the leases' addresses is one of these many, from [`FIRST_NETWORK`] on. They lie below the shipped
-/// range, which a user's own provider on this machine may have.
+/// Leases get addresses in a network `10.N.0.0/16`, where N is one of this many values from [`FIRST_NETWORK`] on. These
+/// networks lie below the range in the shipped configuration, which a user's own provider on this machine may have.
 const NETWORKS: u64 = 28;
 const FIRST_NETWORK: u64 = 100;
 /// The distance between the subnets of two providers. Each provider has a /20, which takes this many values of the
@@ -97,7 +98,8 @@ impl Slot {
     /// The subnet from which a provider gives addresses to leases.
     pub(crate) fn lease_addresses(self, chain_id: u64, provider_number: u32) -> String {
         let (network, first_subnet) = match self {
-            // Docker keeps the networks of a stopped devnet in another home, which may have the usual slot too.
+            // A stopped devnet in another home may have the usual slot too, and Docker keeps its networks. Choosing by
+            // the random chain id makes an overlap with them unlikely.
             Self::Usual => (chain_id % NETWORKS, 0),
             Self::Numbered(number) => (u64::from(number), FIRST_NUMBERED_SUBNET),
         };

@@ -109,6 +109,8 @@ async fn deploy(rpc: &Rpc, folder: &Folder, state: &State) -> Result<AddressBook
     } else {
         staged_launch::launch(folder, state).await?
     };
+
+    // Set the number of blocks in which providers can bid to the devnet's value, and keep all other terms.
     let default_terms = rpc.read(book.payment_tokens, IPaymentTokens::termsWordCall {}).await?;
     let [terms] = TermsWord { bid_blocks: BID_BLOCKS, ..TermsWord::read([default_terms]) }.packed();
     rpc.send_as_deployer(book.payment_tokens, IPaymentTokens::setTermsCall { terms }.abi_encode()).await?;
@@ -169,7 +171,7 @@ impl Market {
     /// Makes everything run that these services need. What runs already is left alone.
     async fn provide(&mut self, services: &Services) -> Result<()> {
         let folder = self.network.folder().clone();
-        // The file also has the stages that were installed since the start.
+        // The address book is read again, since `iono admin stage` may have added stages to its file since the start.
         let book = required(json_file::read(&folder.address_book())?)?;
         services::require_stages(services, &book)?;
         let status = self.status.clone();

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 pub const DEPLOYER: Address = address!("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266");
 /// The Unix time of the recording, and so the start of its first era.
 pub const RECORDED_AT: u64 = 1_800_000_000;
-/// The first era starts with the slot of the deployment.
+/// The length of a slot, the period of one round of Slark's checks. The first era starts at the beginning of the slot
+/// in which the market is deployed.
 pub const SLOT_SECONDS: u64 = 3_600;
 
 const COMPRESSED_RECORD: &[u8] = include_bytes!("../deployment.json.gz");
@@ -45,6 +46,9 @@ where
     Sent: Future<Output = Result<()>>,
 {
     let record = load().context("the recorded deployment is damaged")?;
+
+    // The recorded calls contain the start of the first era. It is replaced in their hex by the start of the present
+    // slot.
     let recorded_start = abi_word(RECORDED_AT);
     let actual_start = abi_word(now - now % SLOT_SECONDS);
     for (index, transaction) in record.transactions.into_iter().enumerate() {

@@ -65,8 +65,8 @@ impl Project {
         Ok(Installed { folder })
     }
 
-    /// The project's folder in the cache. Programs of different releases may share the cache, so other files get
-    /// another folder.
+    /// The project's folder in the cache. Its name has a hash of the project's files, since programs of different
+    /// releases, with different files, may share the cache.
     fn folder(&self) -> Result<PathBuf> {
         let contents: String = self.files.iter().map(|(_, content)| *content).collect();
         let hash = hex::encode(&keccak256(contents)[..HASH_BYTES]);

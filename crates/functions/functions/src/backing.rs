@@ -1,4 +1,8 @@
 //! What stands behind a version's nodes: their leases, their stakes, and their providers' pledges (SS-6, SS-12).
+//!
+//! A node is *backed* while it has its lease, and its provider has the version's minimum stake. A *pledge* is a
+//! provider's consent to be slashed for a false reveal, which is an answer that does not match the hash that its node
+//! committed to.
 
 use alloy::eips::BlockId;
 use alloy::primitives::{B256, U256};
@@ -20,8 +24,12 @@ pub(crate) enum Pledge {
     Withdrawn,
 }
 
-/// Whether judges can take as much from a provider now as from an untouched stake of `min_stake` whole SPON. This is
-/// the rule of `NodeChecks.sol`, read by functions that the arbiters of earlier releases have too.
+/// Whether judges can take as much from a provider now as from an untouched stake of `min_stake` whole SPON.
+///
+/// The `Arbiter` lets judges slash only a fraction of a stake within a window of time. A provider could use that limit
+/// up while its stake is small, and then stake more without risk. So the stake counts only by the share of the limit
+/// that is left. This is the rule of `NodeChecks.sol`, computed from calls that the arbiters of earlier releases have
+/// too.
 pub(crate) async fn risks_stake(chain: &Chain, provider: &Provider, min_stake: u32) -> Result<bool> {
     let stake = provider.profile.stake;
     if stake < min_stake {
@@ -42,7 +50,8 @@ pub(crate) async fn risks_stake(chain: &Chain, provider: &Provider, min_stake: u
 }
 
 impl Function {
-    /// The providers of a version's nodes that lose stake for a false reveal, and have not begun to end that.
+    /// The providers of a version's nodes that lose stake for a false reveal: their pledge stands, and they still have
+    /// the hot key with which they joined. The judge soon stops slashing for a key that was replaced.
     pub async fn pledged_providers(&self, version: B256) -> Result<Vec<u32>> {
         let record = self.record(version).await?;
         let with_replaced_key = self.providers_with_replaced_key(&record).await?;
@@ -58,7 +67,8 @@ impl Function {
         Ok(pledged)
     }
 
-    /// Reads a provider's pledge. The judge of an earlier release slashes without one.
+    /// Reads a provider's pledge. The judge of an earlier release knows no pledges and slashes every provider, so there
+    /// a pledge always stands.
     pub(crate) async fn pledge_of(&self, provider: u32) -> Result<Pledge> {
         let chain = self.client().chain();
         let Some(judge) = chain.book.function_judge else { return Ok(Pledge::NeverMade) };

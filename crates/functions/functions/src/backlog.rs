@@ -180,8 +180,9 @@ fn dropped_triggers(reports: &[QueueReport], node_count: usize) -> Vec<DroppedTr
     reasons.into_iter().filter_map(for_reason).collect()
 }
 
-/// The statement with the highest count, apart from as many as may lie or have been away. If no others have answered,
-/// it is that with the lowest.
+/// Picks the node's statement to believe. As many nodes as a function tolerates may lie or have been away, so that many
+/// of the highest counts are skipped: with four nodes, the second highest is taken. If too few nodes have answered for
+/// that, the lowest is taken.
 fn credible<T>(mut statements: Vec<T>, node_count: usize, count: impl Fn(&T) -> u64) -> Option<T> {
     statements.sort_by_key(|statement| std::cmp::Reverse(count(statement)));
     statements.truncate(tolerated(node_count) + 1);

@@ -1,4 +1,12 @@
 //! Budgets: what pays for calls (SS-6).
+//!
+//! A budget is money in `FunctionBook` that a *payer* has set aside for one caller of one function. It has a *price
+//! limit*, above which it refuses a version's calls. A budget for calls over HTTP, which the contract calls *signed*,
+//! also has a lower *limit for work*, since those calls cost no gas. To withdraw, the payer gives *notice* and waits
+//! three days, in which the nodes collect what they are owed.
+//!
+//! A *metered* version, one in format 2 on a market with a `GasMeter`, repays gas at its present price. Its nodes get a
+//! *key fee* from the first deposit into a budget for calls over HTTP, for the gas of collecting from that budget.
 
 mod limits;
 
@@ -64,7 +72,7 @@ impl OwnBudget {
     /// Whether its payer still wants it to pay calls. That also holds for one that calls have emptied.
     pub(crate) fn is_in_use(&self) -> bool {
         let is_spare = self.key.kind == Kind::Trigger as u8 && !self.key.caller.is_zero();
-        // Each withdrawal begins a new epoch.
+        // An empty budget in epoch 0 was emptied by calls, since each withdrawal begins a new epoch.
         let is_withdrawn = self.funds() == 0 && self.record.epoch > 0;
         self.record.closesAt == 0 && !is_withdrawn && !is_spare
     }
@@ -85,9 +93,9 @@ impl WorkLimit {
     }
 }
 
-/// The key under which a market of 0.3.0 stores a caller's limit for work. A budget of triggers that names a caller
-/// pays for nothing, and only its payer can set its price limit. So on markets of 0.3.0, that field keeps the limit for
-/// work where every machine with the caller's key finds it.
+/// The key under which a caller's limit for work is stored on a market of 0.3.0, whose contract has no such limit. It
+/// names a budget of triggers with a caller. Such a budget pays for nothing, and only its payer can set its price
+/// limit. So that field can keep the limit for work, where every machine with the caller's key finds it.
 fn spare_key(key: &BudgetKey) -> BudgetKey {
     BudgetKey { kind: Kind::Trigger as u8, ..key.clone() }
 }
@@ -115,9 +123,10 @@ impl Function {
         Ok(self.own_budgets().await?.into_iter().map(summary).collect())
     }
 
-    /// Adds whole tokens, such as `12.5`, to a budget of the account. The first deposit accepts the present price.
-    /// Later ones raise no limit, and fail if the price is above it, unless the account owns the function. Even
-    /// then they keep the limit of metered requests, which is the payer's cap on gas.
+    /// Adds whole tokens, such as `12.5`, to a budget of the account. The first deposit sets limits that accept the
+    /// present price. A later deposit keeps the budget's limit, and fails if the price has risen above it. Only the
+    /// function's owner gets new limits with each deposit. A budget of requests in a metered version always keeps its
+    /// limit, which is the payer's cap on gas.
     pub async fn fill(&self, spender: Spender, amount: &str) -> Result<Vec<StepReceipt>> {
         if spender == Spender::Triggers {
             self.require_owner().await?;
@@ -128,7 +137,8 @@ impl Function {
         let needed = self.needed_limits().await?;
         let mut limits = needed.with_room(former.amount);
 
-        // Otherwise the owner would only have to wait with a dear version for somebody's routine deposit.
+        // A top-up keeps the former limit. Otherwise the function's owner could publish a dear version, and wait until
+        // a payer's routine deposit accepts its price.
         let former_limit = self.accepted_price(&key).await?;
         let caps_gas = matches!(spender, Spender::Chain(_)) && self.is_metered().await?;
         if former_limit != 0 && caps_gas {
@@ -211,7 +221,8 @@ impl Function {
             ))
     }
 
-    /// Only the owner accepts a waiting version. Other payers are not shown its prices.
+    /// The version whose prices a deposit accepts. For the owner that is the latest, even if it has not started. Other
+    /// payers accept the version that they are shown, which is the current one if there is one.
     async fn version_to_accept(&self) -> Result<B256> {
         let is_owner = self.client().address().await? == self.info.owner;
         Ok(if is_owner { self.info.latest } else { self.shown_version() })
@@ -226,8 +237,8 @@ impl Function {
         Ok(self.gas_quote(id, &self.record(id).await?).await?.isMetered)
     }
 
-    /// Fails if a deposit is too small for its key fee. The contract checks this too. But an estimate of gas may see no
-    /// gas price, and the deposit would then revert.
+    /// Fails if a deposit is too small for its key fee. The contract checks this too. But the fee follows the gas
+    /// price, which an estimate of gas may see as zero. The estimate would then pass, and the real transaction revert.
     async fn require_key_fee(&self, key: &BudgetKey, amount: U256) -> Result<()> {
         let book = &self.functions.book;
         if key.kind != Kind::Signed as u8 || amount.is_zero() || !Meter::find(book).await?.exists() {

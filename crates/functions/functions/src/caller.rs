@@ -1,4 +1,9 @@
-//! Calls over HTTP. The caller trusts no single node: it checks each report, and asks all for what it has spent.
+//! Calls a function over HTTP, without a transaction. The caller signs a call and sends it to one node, which passes it
+//! on. The answer is a *report*: the result and the bill, signed by a quorum of the nodes.
+//!
+//! The caller trusts no single node. It checks the signatures of each report, and asks all nodes what it has spent.
+//! Nodes refuse a call as *outdated* if its version, time, budget epoch or spending cap is not the present one. The
+//! caller then reads these again in a new [`Session`], and signs a new call.
 
 mod session;
 mod spending;
@@ -79,7 +84,8 @@ impl Caller {
                 Ok(result) => return Ok(result),
                 Err(refusals) => refusals,
             };
-            // If more nodes refuse a call than may fail, it cannot have run. Only then is another not paid twice.
+            // A new call is signed only if the refused one cannot have run, or the payer could pay for both. That is
+            // certain once more nodes refuse it than may lie.
             let outdated =
                 refusals.iter().filter(|refusal| refusal.error.code() == Some(wire::OUTDATED)).count();
             let can_repeat = outdated > tolerated(session.nodes.len());

@@ -1,4 +1,5 @@
-//! What a function costs (SS-16).
+//! What a function costs (SS-16): on this market, and for comparison by the formula of the Stratosphere paper, on which
+//! the design of functions is based.
 
 use alloy::primitives::{B256, U256};
 use iono_client::market::QuoteOptions;
@@ -88,6 +89,8 @@ impl Functions {
         let terms = &plan.terms;
         let nodes = plan.secrets.len();
 
+        // The rent: quote one node's lease for a month. Listed prices are preferred to recent bids. The provider's gas
+        // for a new lease is subtracted, and shown by itself.
         let price = Price {
             token: Some(token.id.to_string()),
             max_rate: Some(plan.max_hourly_rent.clone()),
@@ -105,6 +108,8 @@ impl Functions {
         let bid = quoted.quote.recent_bids.map(|bids| bids.dollars_per_hour.median);
         let rent_of_node = listed.or(bid).map(|hourly| (hourly * HOURS_A_MONTH - gas_dollars).max(0.0));
 
+        // The price of one call: the nodes' work and validation with the owner's fee, and on the chain the report's
+        // gas.
         let price_of_call = |bill: u128| {
             let for_work = U256::from(bill) * U256::from(nodes);
             let for_validation = U256::from(terms.validationShare) * U256::from(terms.validators);

@@ -27,8 +27,8 @@ use self::renewal::Payer;
 use crate::function::{Function, Functions, Version, id_of, name_word};
 use crate::project::{Plan, Project, join_fee};
 
-/// The lease of a node that replaces another may cost this many times the dearest old one, or what the owner has
-/// offered for that. Much of a small rent is gas, whose price can rise further.
+/// In a repair, a new node's lease may cost this many times the dearest lease of the old nodes, or the highest rate
+/// that the owner offered in their orders if that is more. Much of a small rent is gas, whose price can rise further.
 const MAX_RENT_MULTIPLE: u128 = 2;
 
 /// The choices of a deployment that are not in the project's files.
@@ -102,10 +102,13 @@ impl Functions {
         if let Some(funds) = self.renewal.as_ref().and_then(|renewal| renewal.funds.as_ref()) {
             token.parse(funds)?;
         }
+
+        // Plan the version at the present price of gas, and with the market's present split of call fees.
         let gas = self.gas_market(token).await?;
         let split = self.split_of_new_version(token.id).await?;
         let mut plan = project.plan(token, gas, split).await?;
-        // Other caps count at the owner's price of the native token, which leaves nodes some room.
+        // `max_gas_price` is a strict limit only in a metered version. Elsewhere it is converted into tokens at the
+        // owner's higher price of the native token, so nodes may still join above it.
         if gas.has_meter && !plan.definition.is_first_format() {
             project.require_cap_above(GasPrice::read(&self.client.chain().rpc).await?)?;
         }
@@ -122,6 +125,8 @@ impl Functions {
             return Err(Error::new(ErrorKind::Manifest, why).hint("keep it, or choose another name"));
         }
         let payer = &Box::pin(Payer::prepare(&function)).await?;
+
+        // With `format: auto`, plan again in the first format if the function or its providers need that.
         if let Some(in_first_format) = project.in_first_format()
             && Box::pin(format::needs_first_format(&Rollout::new(&function, &plan, options, payer))).await?
         {
@@ -148,7 +153,8 @@ impl Function {
     }
 }
 
-/// The plan of a version as it was published. It needs no project, since the nodes have the files and the secrets.
+/// The plan of a version as it was published. It needs no project: the nodes have the files, and the secrets are in the
+/// manifests of their leases.
 async fn plan_of_repair(function: &Function, version: Version) -> Result<Plan> {
     let mut known_secrets = Vec::new();
     let mut highest_rate = 0;
@@ -172,7 +178,8 @@ async fn plan_of_repair(function: &Function, version: Version) -> Result<Plan> {
     let old_split = functions.split_at(version.record.publishedIn, function.token.id).await?;
     let new_split = functions.split_of_new_version(function.token.id).await?;
     if new_split != old_split {
-        // The nodes keep as much for their gas as they did.
+        // The market takes another share of call fees than when the version was published. The terms for gas are
+        // scaled, so that the nodes keep as much for their gas as they did.
         for amount in [&mut terms.gasRate, &mut terms.gasCap] {
             let kept_by_node = old_split.net(U256::from(*amount));
             *amount = new_split.gross(kept_by_node).saturating_to();

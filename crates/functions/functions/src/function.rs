@@ -1,4 +1,8 @@
 //! Finds functions and reads their versions.
+//!
+//! A *version* is a function's code, nodes and prices as its owner has published them. Its *record* in `FunctionBook`
+//! has the terms and the nodes. Its *definition*, which says what runs and how, is in the log of the publication. A
+//! function's `current` version takes calls, `next` waits for its nodes or its delay, and `latest` was published last.
 
 use alloy::primitives::{Address, B256, keccak256};
 use alloy::providers::DynProvider;

@@ -1,4 +1,8 @@
 //! Reads what gas costs a function's owner and payers at present.
+//!
+//! A node delivers a call's result by a transaction, its *report*, and the budget repays it the gas in the function's
+//! token. A *metered* version repays at the present base fee plus the tip that was paid when it was published. Any
+//! other version converts gas at the fixed `gasRate` of its terms.
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::{FunctionVersion, GasQuote};
@@ -41,7 +45,8 @@ impl Function {
         Ok(price_without_gas(version) + self.gas_quote(id, version).await?.reserve)
     }
 
-    /// Whether tips have risen above what a version repays. A new one takes the tip of its publication.
+    /// Whether a metered version repays less than gas costs, as it does once tips have risen. Publishing the version
+    /// again mends that, since a version repays the tip of its own publication.
     pub(crate) async fn has_outdated_tip(&self, id: B256) -> Result<bool> {
         if !self.gas_quote(id, &self.record(id).await?).await?.isMetered {
             return Ok(false);
@@ -49,7 +54,8 @@ impl Function {
         Ok(self.gas_obstacle(&self.version(id).await?, None).await? == Some(GasObstacle::RepaidTooLittle))
     }
 
-    /// Why nodes would send no report for an open request, or else for a trigger.
+    /// Why the nodes would lose money on a report, and so send none. `request` is the id of an open request; `None`
+    /// asks about a trigger.
     pub(crate) async fn gas_obstacle(
         &self,
         version: &Version,
@@ -61,7 +67,8 @@ impl Function {
         let split = functions.split_at(record.publishedIn, self.token.id).await?;
         let mut one_native_token = split.gross(market.one_native_token);
         if !market.has_native_feed {
-            // The nodes would not have joined if their own price were higher.
+            // Without a feed, each node uses its own price of the native token, which is unknown here. It is at most
+            // the version's rate, or the node would not have joined.
             one_native_token = one_native_token.min(U256::from(record.terms.gasRate));
         }
         let meter = Meter::find(&functions.book).await?;

@@ -34,7 +34,7 @@ pub(crate) struct OpenLease {
 /// A provider that has had a lease of the function.
 pub(crate) struct Holder {
     pub(crate) provider: u32,
-    /// The lease's place in the latest version, if that has secrets.
+    /// The index of the lease's node in the latest version. `None` if that version lacks the lease, or has no secrets.
     pub(crate) node: Option<usize>,
     /// The secrets that the provider was sent. `None` if the manifest is lost.
     pub(crate) secrets: Option<Secrets>,
@@ -121,7 +121,9 @@ impl NodeLeases<'_> {
         Ok(of_function.filter_map(|record| record.order).collect())
     }
 
-    /// Closes the leases that no version needs. Returns those that only an earlier version still needs.
+    /// Closes the leases that no version needs, once the open calls of the version that ended last have had time to
+    /// finish. Returns the leases that stay open only for an earlier version: for one that is still current, or for
+    /// open calls that need longer than [`MAX_DRAIN_WAIT_SECS`].
     pub(crate) async fn close_unused(&self, progress: &(dyn Fn(&str) + Sync)) -> Result<Vec<u64>> {
         let function = self.function;
         let latest = function.record(function.info.latest).await?;

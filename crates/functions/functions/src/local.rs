@@ -87,7 +87,8 @@ impl Project {
     pub async fn try_with(&self, input: &[u8], options: &TryOptions) -> Result<TrialWithWrites> {
         let definition = self.definition()?;
         let secrets = self.secrets()?;
-        // A function of 0.3.0 may have outgrown the first limit, and its trials have always run without one.
+        // Format 1 has no default limit on outbound requests. Such a function may be old enough for nodes to have
+        // lifted the limit of new functions, and 0.3.0 tries it without one.
         let default_limit = (!definition.is_first_format()).then_some(FIRST_RATE);
         let limit = options.requests_per_minute.or(default_limit);
         let id = keccak256(input).0;
@@ -99,8 +100,8 @@ impl Project {
         let mut writes_by_run = Vec::new();
         let mut previous: Option<LocalRunner> = None;
         for (node, own_secrets) in secrets.iter().enumerate() {
-            // Nodes with the same secrets share a runner, since compiling takes long. A database would only repeat
-            // its stored answer.
+            // Nodes with the same secrets share a runner, since compiling takes long. A database needs a new runner for
+            // each node: one that has applied this write would only repeat its stored answer.
             let can_share = !is_database && node > 0 && secrets[node - 1] == *own_secrets;
             let local = match previous.take() {
                 Some(local) if can_share => local,

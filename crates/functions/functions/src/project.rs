@@ -81,7 +81,8 @@ impl Project {
         match self.settings.format {
             Some(FormatChoice::Second | FormatChoice::Auto) => SECOND_FORMAT,
             None if self.settings.needs_second_format() => SECOND_FORMAT,
-            // A file of 0.3.0 keeps its meaning, and the programs of that release can call its function.
+            // A file without `format` may have been written for 0.3.0. It gets format 1, so that its meaning stays and
+            // the programs of that release can call its function.
             Some(FormatChoice::First) | None => FORMAT,
         }
     }

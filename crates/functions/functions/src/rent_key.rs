@@ -1,4 +1,5 @@
-//! The spending key from whose wallet the leases of a function's nodes renew.
+//! The spending key from whose *wallet*, its escrow account, the leases of a function's nodes renew. The key *marks* a
+//! lease as renewing, and the provider then extends it one period at a time.
 //!
 //! `FunctionBook` lets a node join only while the function's owner itself owns the lease's wallet. So the owner borrows
 //! the wallet from the key while nodes join, and nothing renews meanwhile. Only the chain tells who has the wallet, so
@@ -45,7 +46,8 @@ impl Function {
             return Ok(found);
         }
         let name = key_name(&self.name(), self.id);
-        // Nobody but the owner signs, and the wallet holds only what the renewals may take.
+        // The key needs no daily limit: nobody but the owner signs with it, and its wallet holds only what the renewals
+        // may take.
         let key = self.client().create_spending_key(&name, &self.token, owner, Limits::NONE).await?;
         Ok(RentKey { client: self.client().clone(), key })
     }
@@ -116,7 +118,10 @@ impl RentKey {
             if mark.is_some_and(|mark| mark.state != RenewalState::KeyEnded && mark.until > now + YEAR) {
                 continue;
             }
-            // The rate has the provider's gas for the ordered time, unless an extension has dropped that since.
+
+            // Choose the period of renewal. A lease that has a mark keeps its period. Otherwise the period is the
+            // ordered duration, since the lease's rate includes the provider's gas, spread over that time. An extension
+            // drops the gas from the rate, so for an extended lease the client chooses the period.
             let ordered_seconds = order_words(self.client.chain(), lease).await?.duration;
             let is_extended = lease_words(self.client.chain(), lease).await?.duration != ordered_seconds;
             let period_seconds =

@@ -1,4 +1,8 @@
 //! The reputation of providers as nodes, from the reports of all functions on the chain (SS-10).
+//!
+//! A call's *report* says which nodes have *revealed* an answer, and which were paid for having the agreed result in
+//! time. A provider's reputation is the share of calls in which it was absent or unpaid. An *owner* here is that of a
+//! function.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,14 +20,16 @@ use crate::function::Functions;
 
 /// How many blocks are read at once, beginning with the newest.
 const BLOCKS_PER_READ: u64 = 2_000;
-/// The most blocks that are read in all. It stands for no time: it bounds the work of the RPC, which goes by blocks.
+/// The most blocks that are read in all. It bounds the work of the RPC, so it is not scaled on a chain with faster
+/// blocks.
 const MAX_BLOCKS: u64 = 20_000;
 /// Largest number of requests for logs. An RPC that allows only ten blocks in each would else keep a deployment waiting
 /// for minutes.
 const MAX_READS: usize = 50;
 /// No older blocks are read once there are this many reports.
 const ENOUGH_REPORTS: usize = 5_000;
-/// A provider's shares count as if it also had so many owners without a fault.
+/// A provider's share of faults is computed as if it had also served this many owners without a fault. So one owner
+/// that makes a node fail on purpose counts for only a third.
 const PRIOR_OWNERS: f64 = 2.0;
 
 /// A provider in the latest calls with a result. An owner can make a node disagree, so each owner counts once.
@@ -51,7 +57,8 @@ struct Entry {
 }
 
 impl NodeReputation {
-    /// The factor on the provider's chance to be drawn as a node. Owners can halve it at most.
+    /// The factor on the provider's chance to be drawn as a node. Faults in calls, which the owners of functions can
+    /// provoke, halve it at most. Upheld complaints divide it further: one halves it, two leave a third.
     pub(crate) fn weight(&self) -> f64 {
         let faults = self.minority + 1.0 - self.uptime.unwrap_or(1.0);
         let owners = f64::from(self.owners);

@@ -1,4 +1,5 @@
-//! Calls by a transaction of the account.
+//! Calls a function by a transaction of the account, a *request*. The contract reserves the call's highest price from
+//! the budget. A node's transaction later ends the call and frees the rest; after the deadline anybody can end it.
 
 use std::time::Duration;
 
@@ -61,13 +62,14 @@ impl Function {
     }
 }
 
-/// Fails unless the budget covers what a request reserves. The contract checks this too. But an estimate of gas may see
-/// no base fee, and the request would then revert.
+/// Fails unless the budget covers what a request reserves. The contract checks this too. But in a metered version the
+/// reserve follows the base fee, which an estimate of gas may see as zero. The estimate would then pass, and the real
+/// transaction revert.
 async fn require_reserve(function: &Function, version: &Version, payer: Address) -> Result<()> {
     let quote = function.gas_quote(version.id, &version.record).await?;
     let caller = function.client().address().await?;
     let budget = function.budget(&function.budget_key(payer, Spender::Chain(caller))).await?;
-    // The estimate finds all other reasons, and explains them better.
+    // In these cases the estimate of gas finds any refusal by itself, and the contract's error explains it better.
     if !quote.isMetered || budget.closesAt != 0 || !function.admits(caller).await? {
         return Ok(());
     }
@@ -101,7 +103,7 @@ async fn wait_for_end(
     let mut waits_for_node = WAIT_FOR_NODE.start();
     loop {
         let (_, now) = client.chain().head().await?;
-        // The state takes one request however many blocks have passed, and shows an end whose log is late.
+        // Ask the contract's state before searching the logs. That takes one request however many blocks have passed.
         let is_open = function.functions.book.isOpen(request.details.clone()).call().await;
         if !is_open.or_call("cannot read whether the call is open")?
             && let Some(ended) = find_end(function, request.call, requested_in).await?

@@ -121,7 +121,8 @@ impl Settings {
         let options = serde_saphyr::options! { with_snippet: false };
         let mut settings: Self = serde_saphyr::from_str_with_options(&text, options)
             .map_err(|error| wrong(error.to_string().replace("sequence start", "a list such as [a, b]")))?;
-        // Deleting the last entry of `callers` must not admit everybody. A file of 0.3.0 keeps that meaning.
+        // `callers:` without a value is read like a missing key, which admits everybody. Deleting the last entry must
+        // not do that, so it becomes an empty list. A file without `format` may be of 0.3.0, and keeps admitting all.
         if settings.format.is_some() && has_key(&text, "callers") {
             settings.callers.get_or_insert_default();
         }

@@ -1,4 +1,8 @@
 //! The arithmetic of `FunctionBook`, and conversions between its types and those of rounds.
+//!
+//! A *report* ends a call. It has the result, the *bill* that each agreeing node gets for its work, and the set of
+//! those paid nodes. Some nodes are drawn as *validators*, and get a share on top. The function's owner gets a fee on
+//! top of all that. Osaka is the fork of Ethereum whose gas costs the constants assume.
 
 use alloy::primitives::{Address, B256, U256, keccak256};
 use alloy::rpc::types::Filter;

@@ -2,6 +2,10 @@
 //! explains their decision by it.
 //!
 //! Amounts are in the smallest unit of the function's token.
+//!
+//! A *report* is the transaction by which a node delivers a call's result. The node pays its gas in the chain's native
+//! token, and the budget repays it up to a *cap*. A *metered* version, one in format 2 on a market with a `GasMeter`,
+//! repays by the present base fee and the price feeds. Any other version repays at the fixed `gasRate` of its terms.
 
 mod data_fee;
 mod node_gas;
@@ -23,7 +27,7 @@ use crate::split::Split;
 // These follow `GasMeter.sol`, which cannot be asked about a version before it is published.
 const REPAID_PERCENT: u64 = 112;
 const RESERVE_MULTIPLE: u64 = 2;
-/// What the contract's gas of a report has above [`report_gas`].
+/// The gas that the contract assumes for a report beyond [`report_gas`], when it computes a request's reserve.
 const RESERVE_EXTRA_GAS: u64 = 50_000;
 
 /// What a transaction pays for a unit of gas, in wei.

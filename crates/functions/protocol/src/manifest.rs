@@ -1,4 +1,8 @@
 //! The manifest of a node's lease. The owner orders it, and the provider compares it before it joins.
+//!
+//! The lease runs `function-runner`, the *runner*, which executes WebAssembly or a database itself, or passes calls on
+//! to the function's own container. In format 2, WebAssembly is *replaceable*: the manifest names only how large the
+//! code may be, so that a version with new code can keep its leases.
 
 use std::collections::BTreeMap;
 
@@ -137,7 +141,8 @@ fn services(function: B256, definition: &Definition) -> Vec<Service> {
         "sealed": true,
         "command": ["function-runner"],
         "args": runner_arguments(function, definition),
-        // Other hosts make another manifest, so all versions of a lease have the same.
+        // With the hosts in the manifest, a version with other hosts needs new leases. So all versions that share a
+        // lease may reach the same hosts.
         "env": [format!("IONO_HOSTS={}", definition.hosts.join(","))],
         "expose": [port_for(PORT, RUNNER_SERVICE)],
     });

@@ -1,4 +1,7 @@
 //! What a node says of its queue of triggers. It extends the operation [`crate::wire::STATUS`].
+//!
+//! A *trigger* is a call that no caller makes: a tick of a schedule, a log, or a random draw, which is also called an
+//! audit. Each node finds the triggers by itself, and keeps them in its queue until they have a result or are dropped.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -39,7 +42,7 @@ pub struct QueueReport {
     pub oldest_at: Option<u64>,
     /// The block in which the oldest open trigger fired.
     pub oldest_block: Option<u64>,
-    /// Whether the node may still get logs that have waited at the nodes before it.
+    /// Whether the node may still take over triggers by logs that were waiting at the nodes of an earlier version.
     pub is_taking_over: bool,
     /// Why the next trigger does not start.
     pub obstacle: Option<String>,

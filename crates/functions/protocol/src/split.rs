@@ -1,4 +1,8 @@
 //! What the split of call fees means for a version's prices (SS-8).
+//!
+//! A market may take a share of what nodes earn by calls, for its swap reserve, by the terms in the contract
+//! `CallFees`. An owner states what work costs a node and what it has to keep for gas. This module raises those amounts
+//! to the prices that a version publishes.
 
 use alloy::primitives::U256;
 use alloy::providers::DynProvider;
@@ -12,7 +16,8 @@ const BP: u16 = 10_000;
 /// How the market divides what a call pays. The default is a market without a split.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Split {
-    /// The basis points of a price that are above the node's cost.
+    /// The basis points of a price that are margin, on top of the node's cost. With 2,000, work that costs 80 has the
+    /// price 100.
     margins: u16,
     /// The basis points of a price that the node does not get.
     reserve: u16,

@@ -1,4 +1,8 @@
 //! What the flags committee has decided about a function, and what follows for its nodes (SS-11).
+//!
+//! The committee can *flag* a function for a banned activity, and providers then refuse it. It can also attest that a
+//! version's source is public. Nodes limit a function's outbound requests until it is *trusted*: by that attestation,
+//! by a *bond* of SPON that its owner has staked, or by its age.
 
 use alloy::primitives::U256;
 use alloy::providers::DynProvider;

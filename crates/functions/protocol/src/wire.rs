@@ -1,4 +1,8 @@
 //! The operations of `POST /v1/functions/{version}/{operation}` at a provider. docs/concepts/rounds.md lists them.
+//!
+//! A call over HTTP needs no transaction. Each node counts the *total* that every node has earned from an *account*,
+//! which is one budget between two withdrawals. The caller signs a *cap* on those totals with each call. A node
+//! collects later, with that signature and a quorum's signatures of its total.
 
 use alloy::primitives::{B256, Bytes, U256};
 use iono_rounds::{Account, Call, Domain, NodeSet, Packet, Signature, Status};

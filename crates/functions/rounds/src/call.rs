@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::signing::{Domain, hash, word};
 
-/// A request's nonce has the number of requests in its last bytes, and a hash over them all before that.
+/// The requests of a function form a hash chain. The last bytes of a request's nonce, this many, count the requests so
+/// far. The bytes before them are a hash of the previous nonce, and of this request's input and time.
 const COUNT_BYTES: usize = 6;
 
 /// Where a call comes from.

@@ -1,4 +1,12 @@
-//! What nodes send each other. Every signature covers chain, contract and call, and so version and input.
+//! What the nodes of a round send each other. Every signature covers chain, contract and call, and so version and
+//! input.
+//!
+//! A node that leads hands each node a random value, the *application's salt*. Each node *commits* to its answer by a
+//! hash with that salt and a secret one of its own. It *closes* its list of the commits that it has received, *reveals*
+//! its answer with that list, and *votes* for the report that follows from all reveals.
+//!
+//! A node's *place* is its index among the version's nodes. The numbers of steps are those of the Stratosphere paper,
+//! as `docs/reference/round-protocol.md` lists them.
 
 use alloy_primitives::{Address, B256, keccak256};
 use serde::{Deserialize, Serialize};
@@ -20,7 +28,7 @@ pub struct Salt {
 }
 
 impl Salt {
-    /// Whether the salt has its hash.
+    /// Whether the salt matches the hash that the leader has listed for its receiver.
     #[must_use]
     pub fn is_true(&self) -> bool {
         self.hashes.get(self.to) == Some(&keccak256(self.salt))
@@ -69,7 +77,8 @@ pub struct Reveal {
 }
 
 impl Reveal {
-    /// The commit that this reveal really opens.
+    /// The commit that follows from this reveal's salts and answer. The reveal is false if that has another commitment
+    /// than the one that the reveal names.
     #[must_use]
     pub fn commit(&self, key: Address) -> Commit {
         Commit::new(key, self.app_salt, self.node_salt, &self.answer)

@@ -36,22 +36,26 @@ pub enum Action {
     Prove(Signed),
 }
 
-/// The state machine. After any input, call [`Round::advance`], and also about ten times in a wait.
+/// One node's state machine for one call. Call [`Round::advance`] after any input. Its timers also need about ten such
+/// calls within each [`Rules::wait`](crate::Rules::wait), which is 2 seconds for a call over HTTP.
 pub struct Round {
     setup: Arc<Setup>,
     call: B256,
     actions: Vec<Action>,
     /// The nodes to which connections fail. No step waits for them.
     unreachable: NodeSet,
+    /// The leaders that have provably signed a salt which does not match its hash.
     false_leaders: NodeSet,
     has_led: bool,
+    /// The salt that this node has got from a leader.
     app_salt: Option<B256>,
     answer: Option<NodeResult>,
-    /// Each node's first commit, as its entry; zero for none.
+    /// The hash of each node's first commit, which is its *entry* in a list; zero for none.
     commits: Vec<B256>,
     committed: NodeSet,
     /// When a quorum had committed.
     committed_at: Option<Duration>,
+    /// A copy of `commits` from the moment at which this node closed; `None` before.
     list: Option<Vec<B256>>,
     closed: NodeSet,
     /// When a quorum had closed.
@@ -134,7 +138,8 @@ impl Round {
         self.committed
     }
 
-    /// This node's messages that others may still need, for another way to them.
+    /// This node's messages that others may still need. The node can post them on the chain if it does not reach its
+    /// peers.
     pub fn own_messages(&self) -> impl Iterator<Item = &Signed> {
         self.own.iter().chain(self.reveals.of(self.setup.me))
     }

@@ -54,8 +54,9 @@ impl Rules {
         if answer.is_error { MAX_ERROR_BYTES } else { self.max_output }
     }
 
-    /// Until when the last nodes may commit, if a quorum had at this time. They get as long again, so a machine of
-    /// half the speed is still paid. No code runs beyond the run time.
+    /// Until when the last nodes may commit, if a quorum had committed `quorum_at` after the round's start. They get as
+    /// long again, so a machine of half the speed is still paid: with a quorum at 3 s, the deadline is at 6 s. They
+    /// always get one wait, but otherwise no more than the longest run of the code and one wait.
     pub(crate) fn commit_deadline(&self, quorum_at: Duration) -> Duration {
         (quorum_at * 2).min(self.run_time + self.wait).max(quorum_at + self.wait)
     }

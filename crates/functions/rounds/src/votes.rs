@@ -12,7 +12,7 @@ use alloy_primitives::Bytes;
 use crate::report::{Outcome, Report, Signatures};
 use crate::signing::Signature;
 
-/// Votes that are kept of each node for reports that this one has not voted for, the latest ones.
+/// How many foreign votes are kept of each node. The oldest is dropped first.
 const KEPT_VOTES: usize = 8;
 
 pub(crate) struct Votes {
@@ -44,7 +44,8 @@ impl Votes {
         self.by_node[node].iter().find(|vote| vote.report == *report).map(|vote| vote.signature)
     }
 
-    /// Adds a valid vote. Those for own reports stay, so a liar cannot displace them by replaying older ones.
+    /// Adds a valid vote. Votes for a report that this node has chosen are never dropped. Otherwise a liar could
+    /// displace an honest node's vote, by replaying that node's older votes.
     pub(crate) fn add(&mut self, node: usize, report: Report, signature: Signature) {
         if self.signature(node, &report).is_some() {
             return;

@@ -1,4 +1,5 @@
-//! The client of a runner. It trusts the runner with neither memory nor time.
+//! The client by which a node talks to `function-runner`, the *runner*, which executes a function's code inside its
+//! lease. That code is a stranger's, so the client limits the size of each response and the time that it waits for it.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -54,7 +55,8 @@ impl Runner {
         Self { link: Arc::new(Link::new(connector)), code: None }
     }
 
-    /// The client for one code in a runner that was started with `--any-code`.
+    /// A client whose requests name this code. A runner that was started with `--any-code` holds the code of several
+    /// versions at once, and has to be told which one a request is for.
     #[must_use]
     pub fn for_code(&self, code: &File) -> Self {
         Self { link: self.link.clone(), code: Some(format!("{}-{}", code.hash, code.bytes)) }
@@ -192,7 +194,7 @@ impl Runner {
 }
 
 fn check_output(call: &Call, answer: &CallResponse) -> Result<(), RunnerError> {
-    // A repeated write gets its stored answer, whatever the limit is now.
+    // A write to a database is exempt. If it is repeated, the runner returns its stored answer, whatever the limit is.
     if call.write.is_none() && answer.output.as_ref().is_ok_and(|output| output.len() > call.max_output) {
         return Err(RunnerError::Unreachable("its output is above the call's limit".into()));
     }

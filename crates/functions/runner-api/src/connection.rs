@@ -85,7 +85,8 @@ impl Link {
 
     /// Has the next request open a new connection. Open requests keep theirs.
     pub(crate) fn reset(&self) {
-        // Whoever holds the lock for long is opening a new one already.
+        // The lock is held for long only by a task that is opening a new connection, so there is no need to wait for
+        // it.
         if let Ok(mut shared) = self.shared.try_lock() {
             *shared = None;
         }

@@ -1,4 +1,8 @@
 //! Carries a function's outbound connections, since its lease has no network (SS-11).
+//!
+//! The runner in the lease cannot connect to the node either. So the node keeps a few idle connections open to the
+//! runner. When the function wants to reach a host, the runner names that *target* on one of them. The node asks its
+//! [`Gate`] to connect there, and then copies the bytes in both directions.
 
 use std::io;
 use std::sync::Arc;

@@ -4,13 +4,14 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The major version of Wasmtime. It decides how much fuel a call takes, so all nodes of a function need the same.
+/// The major version of Wasmtime. It decides how much *fuel*, Wasmtime's count of executed instructions, a call takes.
+/// Calls are limited and billed by fuel, so all nodes of a function need the same version.
 pub const VERSION: u32 = 48;
 /// Port of this interface in a lease.
 pub const PORT: u16 = 7_000;
 /// Port of the HTTP proxy for a function's container.
 pub const PROXY_PORT: u16 = 3_128;
-/// The runner's variables with this prefix are those of a WebAssembly function, without the prefix.
+/// The prefix of the runner's environment variables that hold secrets. A WebAssembly function sees them without it.
 pub const SECRET_PREFIX: &str = "IONO_SECRET_";
 /// Most bytes of a call's input, and of its output.
 pub const MAX_BYTES: usize = 1 << 20;
@@ -172,6 +173,7 @@ pub struct OutboundWrite {
     pub key: [u8; 32],
     /// A hash of its body; `None` if the code has set the key, since the runner then does not read the body.
     pub body: Option<[u8; 32]>,
-    /// Whether its key counts earlier writes to the same URL.
+    /// Whether the runner has derived the key from the number of earlier writes to the same URL. Nodes then agree on
+    /// the key only if they send those writes in the same order.
     pub depends_on_order: bool,
 }

@@ -47,8 +47,9 @@ impl Miner {
         self.set_clock(self.first_offset).await?;
         let base_fee = BaseFee::read(&self.folder);
 
-        // After a kill, daemons have seen blocks that were not saved. They take a shorter chain for a node that is
-        // late, and notice the loss only when the chain has grown past what they saw.
+        // After a kill, daemons have seen blocks that were not saved. They take a shorter chain for an RPC node that
+        // lags, and notice the re-org only when the chain has grown past what they saw. So it is grown that far at
+        // once.
         for _ in 0..=MAX_UNSAVED_BLOCKS {
             self.mine_block(base_fee).await?;
         }
@@ -58,7 +59,7 @@ impl Miner {
     /// Takes over from Anvil, which until now has mined a block for each transaction.
     pub(crate) async fn take_over(&self) -> Result<()> {
         answered(self.rpc.anvil.anvil_set_auto_mine(false).await)?;
-        // Senders take their offer from the last block, so that one must have the right base fee too.
+        // Senders compute their fees from the last block, so one block with the devnet's base fee is mined at once.
         self.mine_block(BaseFee::read(&self.folder)).await?;
         self.save().await
     }

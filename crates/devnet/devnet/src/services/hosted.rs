@@ -1,5 +1,6 @@
-//! Hosted services: a controller in a lease has to reach the chain, the providers and its vault, so they get an
-//! [`outside`](crate::outside) address.
+//! Hosted services, whose controller runs in a lease. From its container the controller has to reach the chain, the
+//! providers and its vault. All of these listen on the loopback address, so their ports are also offered at the
+//! [`outside`](crate::outside) address, which containers can reach.
 
 use std::net::SocketAddr;
 

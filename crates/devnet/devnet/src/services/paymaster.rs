@@ -1,4 +1,5 @@
-//! A testnet's way to send without ether: ERC-4337's EntryPoint, the sponsor, and a bundler.
+//! A testnet's way to send without ether, by ERC-4337. A key signs a *user operation*, the *bundler* sends it to the
+//! contract EntryPoint in a transaction, and the *sponsor*, a paymaster contract that charges nothing, pays the gas.
 
 use iono_bindings::AddressBook;
 use iono_bindings::account_abstraction::Paymaster;
@@ -80,7 +81,8 @@ async fn run_bundler(network: &mut Network, setup: &BundlerSetup) -> Result<()> 
     network.run_other(bundler).await
 }
 
-/// Names the paymaster in the address book. The tenant loses its ether then, since a key that has some would not use it.
+/// Names the paymaster in the address book. The first time, it also takes the tenant's ether away, since a key that has
+/// ether would not use the paymaster.
 async fn announce(network: &Network, paymaster: Paymaster) -> Result<()> {
     let file = network.folder().address_book();
     // The file also has the stages that were installed since the start.

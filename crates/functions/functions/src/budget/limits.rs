@@ -9,8 +9,9 @@ use super::Spender;
 
 /// A budget accepts this many times the highest price that its payer saw.
 const PRICE_LIMIT_MULTIPLE: u128 = 2;
-/// A budget's limit for work is this many times the price of work that its payer saw. It is larger, since a key's first
-/// cap has to cover the calls of programs that run at once.
+/// A budget's limit for work is this many times the price of work that its payer saw. The multiple is larger than that
+/// of the price limit: the limit for work also bounds the first spending cap that a key signs, and that cap has to
+/// cover the calls of all programs that use the key at once.
 const WORK_LIMIT_MULTIPLE: u128 = 10;
 
 /// The most that one call may cost.
@@ -40,7 +41,8 @@ impl Limits {
         Self { price: limit.max(min_price), work: limit }
     }
 
-    /// Adds room for later versions to the needed limits. A former limit for work is not raised while it is enough.
+    /// Raises the lowest limits that accept a version to those that a deposit sets, which leave room for dearer
+    /// versions. A former limit for work is not raised while it still accepts the version.
     pub(crate) fn with_room(self, former_work_limit: Option<u128>) -> Self {
         let price = self.price.saturating_mul(PRICE_LIMIT_MULTIPLE).max(self.work);
         let usual = self.work.saturating_mul(WORK_LIMIT_MULTIPLE).min(price);

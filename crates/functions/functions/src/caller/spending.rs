@@ -1,8 +1,12 @@
 //! What a caller signs, and so all that its calls can cost.
 //!
-//! A call has a *cap*: the most that one node may get for all calls of the account in this version. A dishonest quorum
-//! takes the highest cap for every node, with the owner's fee on top. So a call costs at worst what it adds to that
-//! cap, and the caller keeps this within the payer's limit. That needs nothing from the contract but the cap.
+//! Nodes collect for calls over HTTP later, with the caller's signature of a *cap*. That is a running total: the most
+//! that one node may get for all calls of the account in this version. An *account* is one budget between two
+//! withdrawals.
+//!
+//! A dishonest quorum can take the highest signed cap for every node, with the owner's fee on top. So a call costs at
+//! worst what it adds to the cap, and the caller keeps each raise within the payer's limit for one call. The contract
+//! has to enforce nothing but the cap.
 
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use iono_bindings::{CallBudget, FunctionVersion};
@@ -15,7 +19,8 @@ use parking_lot::Mutex;
 use crate::budget::Spender;
 use crate::function::Function;
 
-/// Over several calls, a cap gains room for this many calls at their highest price, since many may run at once.
+/// The caller raises its cap, call by call, until it is this many calls at their highest price above what a node has
+/// earned. The room is needed since many calls may run at once.
 const CALLS_WITHIN_CAP: u64 = 64;
 
 /// Signs the calls of one account in one version.
@@ -118,7 +123,9 @@ impl Spending {
 }
 
 impl Caps {
-    /// The cap of an attempt. It leaves half of the call's limit to later attempts, if it can do without that.
+    /// Raises the cap for one attempt of a call, and returns it. All attempts together may cost at most `call_limit`.
+    /// Each takes half of what is left of that, so that a later attempt can raise the cap too. It takes more than half
+    /// only if one call at the highest price needs it.
     fn next(&mut self, version: &FunctionVersion, call_limit: U256, granted: &mut Granted) -> U256 {
         let left = call_limit.saturating_sub(granted.0);
         let for_attempt = (left / U256::from(2)).max(work_price(version)).min(left);

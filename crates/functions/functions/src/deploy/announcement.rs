@@ -1,4 +1,5 @@
-//! Tells the owner the most that a whole rollout costs, before it pays for any node.
+//! Tells the owner the most that a whole rollout, which is one deployment or repair, will cost, before it pays for any
+//! node. To *announce* is to emit that price as an event, which the command prints.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -33,7 +34,8 @@ pub(crate) struct Extension {
 }
 
 impl Extension {
-    /// What pays a lease for `duration` seconds from the unix time `now`. A hundredth of that is not worth a transaction.
+    /// The extension after which a lease is paid for `duration` seconds from the unix time `now`. `None` if the lease
+    /// lacks at most a hundredth of that duration, which is not worth a transaction.
     pub(super) fn of(lease: &OpenLease, duration: u32, now: u64) -> Option<Self> {
         let words = &lease.words;
         let wanted_end = now + u64::from(duration);

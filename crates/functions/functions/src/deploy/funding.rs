@@ -1,4 +1,7 @@
-//! Fills the owner's budgets for a new version.
+//! Fills the owner's budgets for a new version, and raises their limits so that they accept its prices.
+//!
+//! The owner has a budget for each kind of call: over HTTP (`Signed`), by a transaction (`Request`), and by a trigger.
+//! The budget of triggers also pays each node a fee for joining the version.
 
 use alloy::primitives::U256;
 use iono_bindings::{BudgetKey, CallBudget};
@@ -39,7 +42,7 @@ pub(super) async fn fill_owners_budgets(
         limits: Limits::needed_by(record),
     };
     let is_metered = function.gas_quote(version.id, record).await?.isMetered;
-    // The function was read before this deployment published anything.
+    // `function` was read before this deployment published anything, so its `latest` is the former version.
     let former_max_price = function.record(function.info.latest).await?.maxPrice;
     let mut sent = Vec::new();
     for target in targets(function, version, total).await? {
@@ -47,6 +50,9 @@ pub(super) async fn fill_owners_budgets(
         let work_limit = function.work_limit(&target.key).await?;
         let mut demands = demands;
         let mut limits = demands.limits.with_room(work_limit.amount);
+
+        // A metered version repays gas at its present price, so the limit of a budget of requests caps what the payer
+        // spends on gas. A limit that the payer has chosen for that purpose is kept.
         let is_of_requests = target.key.kind == Kind::Request as u8;
         let is_chosen = is_chosen_cap(budget.priceLimit, price_without_gas(record), former_max_price);
         if is_metered && is_of_requests && is_chosen {
@@ -60,7 +66,9 @@ pub(super) async fn fill_owners_budgets(
     Ok(sent)
 }
 
-/// Whether a limit of requests is a cap on gas that the payer has chosen. No default is below the highest price.
+/// Whether the price limit of a budget of requests is a cap on gas that the payer has chosen. A default limit is never
+/// below the highest price of its version. So a limit was chosen if it covers the work and some gas, but is below the
+/// former version's highest price.
 fn is_chosen_cap(price_limit: u128, price_of_work: U256, former_max_price: u128) -> bool {
     U256::from(price_limit) > price_of_work && price_limit < former_max_price
 }
@@ -93,7 +101,8 @@ async fn targets(function: &Function, version: &Version, total: U256) -> Result<
 /// What to deposit into a budget, if it needs a transaction. A deposit of zero only accepts the new price.
 fn deposit_for(target: &Target, budget: &CallBudget, work_limit: u128, demands: Demands) -> Option<U256> {
     let kind = Kind::from_number(target.key.kind);
-    // Anybody can open a budget of this kind for the owner. Only the one without a caller pays for joining.
+    // Anybody can open a budget of triggers for the owner that names a caller. Only the one without a caller pays for
+    // joining.
     let is_of_triggers = kind == Some(Kind::Trigger) && target.key.caller.is_zero();
     // The reserve of requests belongs to calls that are open. Any other is for settlements, so it still pays for
     // calls, but not for joining.

@@ -27,8 +27,9 @@ impl Rollout<'_> {
     }
 }
 
-/// Whether published terms need no new version. Some follow prices that change all the time: the fee for joining does
-/// not count, and the cap on gas and a default rate may each be up to half above the other.
+/// Whether the published terms are so close to the planned ones that no new version is needed. Three terms follow
+/// prices that change all the time. The fee for joining is ignored. For the cap on gas, the higher value may be 1.5
+/// times the lower. The same holds for the rate at which gas is repaid, unless the owner has named that rate.
 fn are_terms_close_enough(published: &FunctionTerms, planned: &FunctionTerms, names_gas_rate: bool) -> bool {
     let are_close = |one: u128, other: u128| one.max(other) * 2 <= one.min(other) * 3;
     let mut expected = FunctionTerms { joinFee: published.joinFee, ..planned.clone() };

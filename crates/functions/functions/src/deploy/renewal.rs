@@ -1,4 +1,8 @@
-//! The steps of a deployment whose nodes renew. `rent_key` explains the function's spending key.
+//! The steps of a deployment whose nodes' leases renew.
+//!
+//! Such a function has a spending key of its own, the [`RentKey`]. The leases are ordered from that key's *wallet*, its
+//! escrow account, and are *marked* as renewing. Their providers then extend them period by period, while the wallet
+//! has money.
 
 use alloy::primitives::U256;
 use iono_client::spending_keys::RenewalStatus;
@@ -18,8 +22,10 @@ pub(super) struct Payer {
     key: Option<RentKey>,
     /// Whether new leases are ordered from that wallet, and renew.
     pub(super) renews: bool,
-    /// Whether the owner has asked for renewal this time, so that leases which cannot renew are replaced.
+    /// Whether the owner has asked for renewal in this very rollout. Leases outside the key's wallet cannot renew, and
+    /// are then replaced.
     is_asked: bool,
+    /// The amount up to which the wallet is filled, if the owner has named one.
     funds: Option<U256>,
 }
 
@@ -108,7 +114,8 @@ pub(super) async fn limit_old(rollout: &Rollout<'_>, old_leases: &[u64], replace
     }
 }
 
-/// The rent for whole periods, since the wallet has to pay for one at once.
+/// The rent of these leases for [`FUNDED_SECONDS`]. It is rounded up to whole periods, since a renewal pays for a whole
+/// period at once.
 async fn default_funds(function: &Function, leases: &[u64]) -> Result<U256> {
     let marks = function.client().renewals(leases).await?;
     let of_lease = |mark: &RenewalStatus| {

@@ -1,4 +1,9 @@
 //! Finds a running lease for each node of a plan. Leases that fit are kept, and the others are ordered.
+//!
+//! Two rules limit the choice of providers. A secret that only some nodes get stays with the provider that has seen it,
+//! its *holder*, so that the owner can revoke it alone. Such a node is *bound* to that provider. And if the plan has a
+//! minimum stake, a provider must keep its *pledge*, its consent to be slashed for a false answer, unless the owner
+//! names the provider.
 
 use std::time::Duration;
 
@@ -56,6 +61,7 @@ pub(super) async fn rent_nodes(rollout: &Rollout<'_>) -> Result<Vec<u64>> {
     Box::pin(rollout.announce(&Spending { extensions: &extensions, orders, joining_nodes })).await?;
     extend_all(rollout.function.client(), &extensions).await?;
 
+    // Order the missing leases: first those of bound nodes, and then the others at drawn providers.
     let has_files = can_get_files(rollout, &nodes).await?;
     let failure = match Box::pin(order_at_holders(rollout, &mut nodes, has_files)).await {
         Ok(()) => order_missing_leases(rollout, &mut nodes, has_files).await,
@@ -64,6 +70,9 @@ pub(super) async fn rent_nodes(rollout: &Rollout<'_>) -> Result<Vec<u64>> {
     if nodes.iter().all(Option::is_some) {
         return Ok(nodes.iter().flatten().map(|rented| rented.lease).collect());
     }
+
+    // Some node has no lease, so no version is published. Stop paying for the new leases, and keep the current version
+    // alive by extending the leases that were to be replaced for their pledge.
     rollout.function.node_leases().close_unused(rollout.options.progress).await?;
     let failure = failure.unwrap_or_else(|| Error::new(ErrorKind::NoMatch, "no provider takes a node"));
     let providers = extend_serving_leases(rollout, &unpledged).await?;
@@ -129,7 +138,7 @@ async fn find_fitting_leases(rollout: &Rollout<'_>) -> Result<Fitting> {
         let Some(secrets) = function.node_leases().secrets(lease.id, &plan.definition).await else {
             continue;
         };
-        // Otherwise a provider would pledge only until it is drawn.
+        // The pledge of a kept node is checked too. Otherwise a provider could withdraw it as soon as it is drawn.
         let needs_pledge = !plan.terms.minStake.is_zero() && !options.providers.contains(&provider);
         if needs_pledge && function.pledge_of(provider).await? == Pledge::Withdrawn {
             unpledged.push(lease);
@@ -180,6 +189,7 @@ async fn bound_nodes(rollout: &Rollout<'_>, nodes: &[Option<Rented>]) -> Result<
     for node in candidates {
         match place_of(&plan.secrets, node, &holders, &taken, &options.replace) {
             Place::Anywhere => {
+                // The node may be free only because of `--replace`. Its secret then reaches another provider, so warn.
                 if let Place::At(provider) = place_of(&plan.secrets, node, &holders, &taken, &[]) {
                     warn_of_move(rollout, node, provider, "--replace names it");
                 }
@@ -220,8 +230,9 @@ async fn obstacle_at(rollout: &Rollout<'_>, provider: u32, taken: &[u32]) -> Res
     }
 }
 
-/// Refuses to give a provider's secret to another. The first format only warns, since its owners rely on repairs
-/// that replace a node without them.
+/// Decides whether a node's own secret may go from `provider`, which has seen it, to another provider. In format 2 that
+/// is an error. In format 1 it is only a warning, since the owners of such functions rely on unattended repairs that
+/// replace a node.
 fn allow_move(rollout: &Rollout<'_>, node: usize, provider: u32, why: &str) -> Result<()> {
     if !rollout.plan.definition.is_first_format() {
         return Err(stays_with(node, provider, why));
@@ -343,10 +354,11 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
         ..OrderOptions::default()
     };
     let manifest = manifest::for_order(function.id, &plan.definition, &plan.secrets[node]);
-    // A repair reads the owner's highest price from the orders of the nodes, so that cannot be lowered to a listed one.
-    // Only an auction then keeps a provider from asking all of it.
+    // The order offers the owner's highest rate. That must not be lowered to a provider's listed price, since a repair
+    // reads it back from the nodes' orders. So the order is an auction: in a direct order, the provider could ask all
+    // of that rate.
     let workload = Workload::new(manifest, order_options);
-    // The lists of the nodes have no provider in common, so their orders need not know of each other.
+    // Each order has a keeper of its own. No two nodes have a bidder in common, so the orders need no coordination.
     let mut rental = LeaseKeeper::new(&without_announcements(function.client())).rental(workload);
     let error = match Box::pin(rental.run(|_| Ok(()))).await {
         Ok(deployed) => return Ok(Rented { lease: deployed.lease, provider: deployed.provider }),
@@ -371,8 +383,8 @@ fn without_announcements(client: &Client) -> Client {
     })
 }
 
-/// Stores the record of a failed order if it had a lease, and returns its provider. The client drops such a record, but
-/// only that tells who has seen the node's secrets.
+/// Stores the record of a failed order if it became a lease, and returns the lease's provider. The client would drop
+/// such a record, but it is the only trace of which provider has seen the node's secrets.
 async fn keep_if_matched(client: &Client, record: &DeploymentRecord) -> Result<Option<u32>> {
     let Some(order) = record.order else { return Ok(None) };
     let provider = lease_words(client.chain(), order).await?.provider;

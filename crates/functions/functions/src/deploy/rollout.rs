@@ -20,13 +20,17 @@ impl Rollout<'_> {
         };
         let leases = renting::rent_nodes(self).await?;
         let is_published = self.is_published(&leases).await?;
-        // Nodes join only while the owner has the wallet of their leases.
+
+        // `FunctionBook` lets a node join only while the function's owner owns the escrow account, or wallet, of its
+        // lease. Leases that renew are in the wallet of the function's spending key, so the owner borrows that wallet
+        // from the key, the `lender`, until all nodes have joined.
         let has_joined = is_published && function.record(function.info.latest).await?.startsAt != 0;
         let lender = if has_joined { None } else { self.payer.key_of(&leases).await? };
         if let Some(key) = lender {
             key.borrow_wallet().await?;
         }
-        // Nodes that could not join while the key had the wallet still report that refusal, but not for a new version.
+        // A node that tried to join while the key had the wallet keeps reporting that refusal for the same version. So
+        // a new version is published after borrowing, even if the plan is unchanged.
         let needs_version = !is_published || lender.is_some();
         let joined = Box::pin(self.publish_and_start(&leases, needs_version, budget, &mut sent)).await;
         if let Some(key) = lender {

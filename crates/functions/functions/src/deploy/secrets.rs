@@ -1,4 +1,8 @@
 //! Keeps a secret that not all nodes have with the provider that has seen it, so that it can be revoked alone.
+//!
+//! An owner can give each node an API key of its own. If a replaced node took its key to a new provider, two providers
+//! would know that key. In this file a `plan` is the list of each node's secrets, and a *holder* is a provider that has
+//! had a lease of the function, with the secrets in that lease's manifest.
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_manifest::Secret;
@@ -16,7 +20,8 @@ pub(super) enum Place {
     BlockedBy(u32),
 }
 
-/// The values that some node of the plan does not get. Those of all nodes are the function's.
+/// The values of this node's secrets that some other node does not get. A value that all nodes get belongs to the whole
+/// function, and is bound to no provider.
 pub(super) fn own_secrets(plan: &[Secrets], node: usize) -> Vec<&Secret> {
     plan[node].values().filter(|value| nodes_with(plan, value) < plan.len()).collect()
 }
@@ -46,7 +51,8 @@ pub(super) fn place_of(
         let copies = nodes_with(plan, value);
         let seen_by = providers_with(value, copies, node, holders);
         let latest = &seen_by[..copies.min(seen_by.len())];
-        // The owner has replaced one of them, or gives the value to more nodes than before.
+        // The value may reach a new provider if the owner gives it to more nodes than providers have seen it, or has
+        // replaced one of the providers that had it last.
         let may_pass_on = latest.len() < copies || latest.iter().any(|provider| replaced.contains(provider));
         let candidates = if may_pass_on { latest } else { seen_by.as_slice() };
         let is_possible = |provider: &u32| {
@@ -62,9 +68,9 @@ pub(super) fn place_of(
     place
 }
 
-/// The providers that may have seen the value of a secret. If too few manifests show the value, it may be in one that
-/// is lost. That is assumed of the node's earlier lease. It is not assumed otherwise, or a provider could get another's
-/// secret by withholding its own manifest.
+/// The providers that may have seen the value of a secret, latest first. `copies` is the number of nodes that get the
+/// value. If fewer manifests show it, it may be in a manifest that is lost. That is assumed only of this node's own
+/// earlier lease. Otherwise a provider could get another's secret by withholding its own manifest.
 fn providers_with(value: &Secret, copies: usize, node: usize, holders: &[Holder]) -> Vec<u32> {
     let mut providers = Vec::new();
     for holder in holders {
@@ -92,7 +98,9 @@ pub(super) fn stays_with(node: usize, provider: u32, why: &str) -> Error {
     ))
 }
 
-/// The secrets of each node for a repair. A node whose manifest is lost gets only what the others evidently share.
+/// The secrets of each node for a repair; `known` has `None` for a node whose manifest is lost. Such a node gets the
+/// others' secrets only if more than half of the manifests are readable, and all of those have the same secrets.
+/// Otherwise this fails, since the node may have had secrets of its own.
 pub(super) fn fill_in_lost(known: &[Option<Secrets>], has_secrets: bool) -> Result<Vec<Secrets>> {
     let readable: Vec<&Secrets> = known.iter().flatten().collect();
     let is_majority = 2 * readable.len() > known.len();

@@ -1,4 +1,6 @@
-//! Sends a version's files to its nodes, and waits until all have joined.
+//! Sends a version's files to its nodes, and waits until all have joined. A node *joins* by a transaction of its
+//! provider, once it is ready to run the code. Until then its record on the chain has the provider 0, and the version
+//! has no start time until the last node has joined.
 
 use std::time::{Duration, Instant};
 

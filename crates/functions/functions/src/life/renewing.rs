@@ -1,4 +1,5 @@
-//! How long renewals keep a function running.
+//! How long renewals keep a function running. Providers renew a lease that is *marked* as renewing, one period at a
+//! time. The money comes from the *wallet*, the escrow account of the function's spending key.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +32,8 @@ pub struct RenewingNodes {
 /// What renewal does for a function.
 pub(super) enum Outlook {
     NoRenewal,
-    /// The owner has borrowed the wallet, so that nodes can join.
+    /// Nothing renews, since the function's owner has borrowed the wallet from the key. Nodes can join a new version
+    /// only while the owner has it.
     Paused,
     Renewing(RenewingNodes),
 }
@@ -84,7 +86,8 @@ impl Function {
     }
 }
 
-/// The ends that the leases reach at least. The balance is shared so that each gets the same time, in whole periods.
+/// The unix time that each lease reaches at least with this balance. The balance is shared so that all leases gain the
+/// same time, which is then rounded down to each lease's whole periods.
 fn funded_ends(leases: &[Renews], balance: U256) -> Vec<u64> {
     let Some(longest_period) = leases.iter().map(|lease| U256::from(lease.period_seconds)).max() else {
         return Vec::new();

@@ -1,4 +1,10 @@
-//! What a new version offers for gas (SS-6). Amounts are in the smallest unit of its token, as nodes keep them.
+//! What a new version offers for gas (SS-6).
+//!
+//! Nodes pay gas in the chain's native token, and are repaid in the function's token. So the terms have a *rate*, which
+//! is the price of one native token, and a *cap* on the repayment for one call. A *metered* version, one in format 2 on
+//! a market with a `GasMeter`, follows the present gas price and, if there is one, the feed of the native token.
+//!
+//! Amounts are in the smallest unit of the function's token. They are what a node keeps after the market's share.
 
 use alloy::primitives::U256;
 use iono_function_protocol::gas::GasMarket;
@@ -15,8 +21,10 @@ const METERED_GAS_PRICE_MULTIPLE: u128 = 20;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct GasSettings {
     pub(super) is_first_format: bool,
+    /// The owner's price of one native token, from `prices.native`.
     pub(super) native_token: Option<U256>,
-    /// The default of `native_token` in the first format. Nodes of 0.3.0 read no feed, and may refuse less.
+    /// The default of `native_token` in release 0.3.0, below which the default of format 1 never falls. Nodes of that
+    /// release read no feed, and may refuse a lower price.
     pub(super) released_native_token: U256,
     pub(super) max_wei_per_gas: Option<u128>,
 }
@@ -43,7 +51,8 @@ impl GasSettings {
                 rate_of_cap: rate,
             };
         }
-        // Nodes compare the cap with their own cost, so only the true price makes them stop at `max_gas_price`.
+        // A node sends a report only while its true cost is within the cap. So the cap has to be computed from the true
+        // price of the native token, without room, for nodes to stop exactly at `max_gas_price`.
         let rate_of_cap = match self.native_token {
             Some(named) if !market.has_native_feed => named,
             _ => market.one_native_token,

@@ -1,4 +1,8 @@
 //! From a project's settings to the terms of a version (SS-6).
+//!
+//! The settings state what nodes keep. A market may *split* call fees, taking a share of what nodes earn, and the
+//! published prices are then higher by that share. Besides its bill for the work, a call pays a *validation fee*, which
+//! is shared by the nodes that the call's id draws as validators.
 
 use std::path::PathBuf;
 

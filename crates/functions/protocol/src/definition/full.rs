@@ -48,8 +48,9 @@ impl FullDefinition {
             return Definition::decode(bytes).map(Self::from);
         }
         let definition: Self = serde_json::from_slice(bytes).map_err(|error| malformed(&error))?;
-        // `Complaints.sol` searches the bytes. With text that nodes skip, an owner could pass a function with hosts
-        // off as one without, whose nodes can be slashed for their results.
+        // Only the canonical encoding is accepted. `Complaints.sol` lets nodes be slashed for a result only if the
+        // function has no hosts, and finds that out by searching these bytes for a text. An owner could put that text
+        // into a field that nodes skip, and so get the honest nodes of a function with hosts slashed.
         if definition.encode() != bytes {
             return Err(
                 "the definition is malformed: it has unknown fields, spaces or another order".to_owned()

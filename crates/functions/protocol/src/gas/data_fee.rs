@@ -1,4 +1,7 @@
 //! The fee that a rollup of the OP stack charges for a transaction's data, besides its gas. No version repays it.
+//!
+//! A node pays this fee for each *report*, the transaction that delivers a call's result, out of the margin that it
+//! earns on the repaid gas. So the fee is expressed per unit of gas, to be compared with that margin.
 
 use alloy::primitives::{Address, U256, address};
 use alloy::providers::{DynProvider, Provider as _};
@@ -8,7 +11,8 @@ use iono_error::{ErrorContext as _, ErrorKind, Result};
 
 /// The contract `GasPriceOracle`, which all chains of the OP stack have here.
 const ORACLE: Address = address!("0x420000000000000000000000000000000000000F");
-/// The size of a report without its zeros. The rollup compresses those, and the oracle's bound assumes that it cannot.
+/// The size of a report without its zero bytes. The rollup compresses zeros away, while the oracle's upper bound
+/// assumes data that cannot be compressed.
 const REPORT_BYTES: usize = 350;
 const REPORT_BYTES_PER_NODE: usize = 50;
 /// The least gas that is repaid for a report, and so the least on which its sender earns a margin.

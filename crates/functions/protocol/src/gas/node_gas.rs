@@ -1,14 +1,19 @@
-//! The gas of a node's transactions on a chain whose storage may cost more than it did under Osaka's rules.
+//! The gas of a node's transactions on any chain.
+//!
+//! The constants in [`crate::contract`] assume the rules of Ethereum's fork Osaka. The later fork Amsterdam makes new
+//! storage slots dearer, and raises the minimum gas for a transaction's data. So the gas of a new slot is measured on
+//! the chain, and the difference is added.
 
 use crate::contract::{JOIN_GAS, report_gas};
 
 /// The constants of [`crate::contract`] include this much for each new slot.
 const OSAKA_SLOT_GAS: u64 = 20_000;
-/// The most gas that is assumed for a new storage slot. The RPC names the gas of a slot. It must neither starve
-/// callbacks, which are not repeated, nor inflate fees.
+/// The most gas that is assumed for a new storage slot. The measurement comes from the RPC, which may be wrong, so it
+/// is clamped. Too little would leave a callback without enough gas, and callbacks are not repeated. Too much would
+/// inflate fees.
 const MAX_SLOT_GAS: u64 = 200_000;
-/// Amounts that depend on the gas of a slot are rounded to a multiple of this. RPCs differ a little in their estimates,
-/// and other terms would make a new version.
+/// Amounts that depend on the gas of a slot are rounded to a multiple of this. RPCs differ a little in their estimates.
+/// Without rounding, an unchanged project would get other terms, and be published as a new version.
 const GAS_STEP: u64 = 100_000;
 
 /// The new storage slots of a node in a version: its key, and its provider's ledger when it claims.

@@ -39,8 +39,9 @@ impl Round {
         self.setup.keys.len()
     }
 
-    /// Hands out salts when it is this node's turn to lead. A node also leads before its time for commits is up. Else
-    /// lying leaders could keep others off its list.
+    /// Hands out salts when it is this node's turn to lead. A node also leads out of turn, half a wait after a quorum
+    /// has committed, and so before it closes its list. Otherwise lying leaders could withhold a node's salt, so that
+    /// it commits too late for the list and is not paid.
     fn lead(&mut self, now: Duration) {
         if self.has_led || self.committed.count() == self.nodes() {
             return;
@@ -73,8 +74,9 @@ impl Round {
         }
     }
 
-    /// Closes this node's list of commits when that is due. A node closes only after its own commit. So each close is
-    /// followed by a reveal, whose list shows copies.
+    /// Closes this node's list of commits when that is due. A node closes only after its own commit, so that it can
+    /// reveal after each close. Only a reveal makes its list known, and the lists are what shows that a node has
+    /// committed late and may have copied.
     fn close(&mut self, now: Duration) {
         let committed = self.committed;
         if self.list.is_some() || committed.count() < quorum(self.nodes()) {

@@ -72,7 +72,8 @@ impl HealthCheck {
             |number: u16| ports.iter().any(|port| port.port == number && port.protocol != Protocol::Udp);
         let mut ready = Ready { http: None, within: self.within_seconds };
         match self.probe {
-            // Such a port may listen on the loopback only, and then the service would never be ready.
+            // A port that the service does not expose may listen only on its loopback address. The provider probes from
+            // outside the container, so the service would never become ready.
             Some(probe) if !is_offered(probe.port()) => {
                 let message = format!("healthcheck: port {} is not checked unless `expose` lists it", probe.port());
                 reader.warn(self.position, message);

@@ -69,7 +69,8 @@ pub(super) fn read(
                     .volumes
                     .push(mount.volume(VolumeKind::Ram, size_mib.unwrap_or(USUAL_TMPFS_MIB)));
             }
-            // Such a volume only keeps the image's packages visible below mounted sources, and here they stay so.
+            // In Compose, a volume at `node_modules` only keeps the image's packages visible inside a mounted source
+            // folder. Here that folder is copied into the image, and the packages stay visible without a volume.
             _ if Path::new(mount.target).ends_with("node_modules") => {
                 reader.warn(mount.position, "this volume is left out: the image's node_modules are used");
             }
@@ -91,8 +92,8 @@ fn add_persistent(draft: &mut Draft<'_>, mount: &Mount<'_>, size_mib: u32) {
     draft.service.volumes.push(volume);
 }
 
-/// Whether the copy of a mounted folder may hide the image's own files. A mounted folder hides what the image has at
-/// its place. Where its copy must not do so, the tenant is told.
+/// Whether the copy of a mounted folder may hide the image's own files at its path, as a bind mount would. It must not
+/// if the service still needs those files, and the tenant then gets a warning.
 fn can_hide_image_files(
     draft: &Draft<'_>,
     mount: &Mount<'_>,

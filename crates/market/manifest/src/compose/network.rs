@@ -37,6 +37,8 @@ struct Peer {
     settings: String,
 }
 
+/// Opens the ports that other services need although the file does not list them. If the file has several networks, it
+/// also limits each service's ports to the services that share a network with it.
 pub(super) fn connect(drafts: &mut [Draft<'_>], surroundings: &dyn Surroundings, reader: &mut Reader) {
     let peers: Vec<Peer> = drafts.iter().map(|draft| Peer::of(draft, surroundings, reader)).collect();
     for (draft, own) in drafts.iter_mut().zip(&peers) {
@@ -81,12 +83,15 @@ fn add_unlisted_ports(
     for name in draft.host_names() {
         found.extend(clients.iter().flat_map(|peer| mentioned_ports(&peer.settings, name)));
     }
-    // A worker may have the image of a server. It would never be ready with a port that it does not open.
+    // If no client names a port, guess from the image. But a service with a command of its own may be a worker that
+    // only shares a server's image, and would never be ready with a port that it does not open. Its ports are guessed
+    // only if another service depends on it.
     let has_own_program = !draft.service.command.is_empty()
         || draft.service.args.first().is_some_and(|word| !word.starts_with('-'));
     let is_needed = clients.iter().any(|peer| peer.dependencies.contains(&draft.key.name));
     if found.is_empty() && draft.service.expose.is_empty() && (is_needed || !has_own_program) {
-        // The check of a service that nobody needs may be for a port on its loopback.
+        // The port of the health check counts only if another service depends on this one. Otherwise it may well listen
+        // only on the loopback address.
         let checked = draft.health_check.as_ref().and_then(HealthCheck::port).filter(|_| is_needed);
         found = ports_of_image(draft, surroundings);
         found.extend(checked);

@@ -45,10 +45,13 @@ pub(super) fn read(service: &YamlNode, reader: &mut Reader) -> Vec<Expose> {
                 let mut port = inner_port(target, mapping.protocol);
                 port.global =
                     key == "ports" && mapping.host_address.is_none_or(|address| address.is_unspecified());
+                // A port such as a database's becomes public only if the file names an address such as 0.0.0.0 for it.
                 if port.global && mapping.host_address.is_none() && PRIVATE_PORTS.contains(&target) {
                     port.global = false;
                     reader.warn(item.position, format!("port {target} stays within the lease, where `iono port-forward` reaches it; 0.0.0.0:{target}:{target} opens it to everyone"));
                 }
+
+                // Only the first public port for HTTP gets a URL at the provider's router.
                 let has_url = ports.iter().any(|port: &Expose| port.protocol == Protocol::Http);
                 if port.global && !has_url && mapping.is_http(target) {
                     give_url(&mut port);
@@ -75,7 +78,8 @@ pub(super) fn inner_port(port: u16, protocol: Protocol) -> Expose {
     }
 }
 
-/// Adds a port once. The list grows to one beyond the limit, which the check of the service reports.
+/// Adds a port unless the list has it; a public entry replaces a private one. The list may grow to one more than
+/// [`MAX_PORTS`], so that the later check of the service reports that there are too many.
 pub(super) fn add(ports: &mut Vec<Expose>, new: Expose) {
     let is_udp = |port: &Expose| port.protocol == Protocol::Udp;
     match ports.iter().position(|port| port.port == new.port && is_udp(port) == is_udp(&new)) {

@@ -60,7 +60,8 @@ fn words_at(service: &YamlNode, key: &str, reader: &mut Reader) -> Option<Vec<St
     let node = service.get(key)?;
     let Some(text) = node.as_text() else { return Some(reader.strings(node, key)) };
     reader.check(node.position, rules::text(text));
-    // The library takes `#` for a comment, and Compose does not. NUL stands in for it, which was just refused.
+    // `shlex` takes `#` for the start of a comment, and Compose does not. So each `#` is swapped for NUL during the
+    // split. The check above refuses a text that has a NUL of its own.
     let Some(words) = shlex::split(&text.replace('#', "\0")) else {
         reader.error(node.position, format!("{key}: a quote is never closed"));
         return None;

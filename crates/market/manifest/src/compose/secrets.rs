@@ -34,7 +34,8 @@ pub(super) fn read(draft: &mut Draft<'_>, root: &YamlNode, variables: &Variables
             reader.check(position, rules::mount(&target));
             let Some(definition) = reader.definition(root, section, name, position) else { continue };
             match content(definition, section, variables, reader) {
-                // Every user of a container may read a config, and only one a secret.
+                // A config from a file is copied into the image, since every user of the container has to be able to
+                // read it. Only one user can read a lease's secret file.
                 Some(Content::File(file)) if section == "configs" => {
                     draft.copies.push(ImageCopy { position, source: file.into(), target });
                 }

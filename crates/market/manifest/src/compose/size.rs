@@ -9,7 +9,7 @@ use crate::limits::{MAX_GPUS, MAX_REPLICAS};
 use crate::parse::reader::Reader;
 use crate::yaml::YamlNode;
 
-/// The size of a service without limits.
+/// The size of a service without limits, in thousandths of a core and in MiB.
 const USUAL: ServiceResources = ServiceResources { cpu: 500, memory: 1_024, ephemeral: 2_048, gpu: None };
 /// The size, for each card, of a service with GPUs that has no limits.
 const USUAL_PER_GPU: ServiceResources =

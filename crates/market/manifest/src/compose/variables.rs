@@ -74,7 +74,8 @@ impl<'s> Variables<'s> {
             Err(why) => return reader.error(position, why),
         };
         if let Some(name) = filled.unset.first() {
-            // What follows a bare `$` may be the rest of a password.
+            // The warning quotes the name only if it stands in braces. What follows a bare `$` may be the rest of a
+            // password.
             let is_braced = text.contains(&format!("${{{name}}}"));
             let name = if is_braced { excerpt(name) } else { "after the `$`".to_owned() };
             reader.warn(position, format!("the variable {name} is not set and stays empty; set it in your shell or in .env, or write `$$` for a dollar sign"));
