@@ -1,4 +1,8 @@
 //! Orders and leases as the contracts store them: their packed words, state and remaining time.
+//!
+//! The *words* are the storage slots of an order or a lease, unpacked into fields. A lease holds the money for its
+//! remaining time in escrow, which is *locked*. A *settlement* pays the provider out of that for the time since the
+//! last one, up to `settled_to`, less the `unbilled` seconds. `stopped_at` is 0 unless the lease is paused or closed.
 
 mod search;
 
@@ -14,9 +18,11 @@ use iono_reader::chain::{CallContext, Chain, History, Limit, LogQuery, creation_
 
 pub(crate) use self::search::orders_to_read;
 
-/// Ranges of logs that the exact cost of a lease may take.
+/// Largest number of block ranges whose logs are requested for a lease's exact cost. If it would take more, the cost is
+/// computed from the contract's state.
 pub(crate) const MAX_SETTLEMENT_RANGES: u64 = 8;
-/// Smallest units by which the payments of a lease may be below the price of its seconds.
+/// By rounding, the sum of a lease's payments may be this many of the token's smallest units below the price of its
+/// seconds.
 pub(crate) const MAX_ROUNDING: U256 = U256::from_limbs([100, 0, 0, 0]);
 
 /// The number of orders up to a block.
@@ -84,12 +90,14 @@ pub fn state_name(lease: &LeaseWords) -> &'static str {
     }
 }
 
-/// No earlier block has an event of the order's lease.
+/// The first block that can have an event of the order's lease. An auction is matched only after its close block, but a
+/// direct order can be accepted as soon as it exists.
 pub(crate) fn earliest_lease_block(order: &OrderWords) -> u64 {
     if order.is_accepted() { *creation_blocks(order).start() } else { order.close_block }
 }
 
-/// The time in unix seconds after which a lease has been neither matched nor confirmed.
+/// An upper bound for the time of a lease's match and confirmation, in unix seconds. For a pending lease `end` is the
+/// deadline of its confirmation. Any other lease has started at `end` minus `duration`.
 pub(crate) fn latest_start(lease: &LeaseWords) -> u64 {
     let is_pending = lease.lease_state() == Some(LeaseState::Pending);
     if is_pending { lease.end } else { lease.end.saturating_sub(lease.duration.into()) }
@@ -130,8 +138,8 @@ pub(crate) async fn locked(chain: &Chain, lease: u64) -> Result<U256> {
     chain.lease_book().lockedOf(U256::from(lease)).call().await.or_call("cannot read the lease's lock")
 }
 
-/// Adds what is settled, and what the time since then costs. `locked` is the money that the lease holds for the rest.
-/// `None` if neither the logs nor the state tell.
+/// A lease's cost: what is settled, plus the price of the time since then. `locked` is the money that the lease holds
+/// for the rest. `None` if neither the logs nor the state tell.
 ///
 /// All arguments have to be of one [snapshot](Chain::snapshot), or a settlement between the reads counts twice.
 pub async fn cost(
@@ -152,7 +160,8 @@ pub async fn cost(
     let payments = history.map(History::events::<LeaseSettled>).transpose()?;
     let paid =
         payments.map(|all| all.iter().map(|(event, _)| event.net + event.fee + event.fizz).sum::<U256>());
-    // A sum that is too low shows an RPC that lacks logs.
+    // The logs of the payments give the exact sum, and the state gives it but for rounding. The logs are preferred,
+    // unless their sum is too low, which shows an RPC that lacks some.
     let settled = paid.filter(|paid| Some(paid.saturating_add(MAX_ROUNDING)) >= priced).or(priced);
     let Some(settled) = settled else { return Ok(None) };
     Ok(Some(Cost { spent: settled + unsettled_rent(words, now), whole: settled + locked }))
@@ -174,7 +183,9 @@ pub(crate) fn unsettled_rent(words: &LeaseWords, now: u64) -> U256 {
     words.rate().extension_cost(0, unsettled, words.decimals, words.payer_fee)
 }
 
-/// What was settled, but for the rounding of the payments: some of the token's smallest units.
+/// What was settled, computed from the contract's state. It may differ from the real payments by some of the token's
+/// smallest units. `None` for a lease that was changed, on a market of an earlier release, which does not store what
+/// was paid before an update.
 async fn price_of_paid_seconds(chain: &Chain, lease: u64, words: &LeaseWords) -> Result<Option<U256>> {
     let before = match changes_of(chain, lease).await? {
         Some(changes) => changes.paidBefore,

@@ -39,12 +39,15 @@ impl Client {
         }
         let remotes = try_join_all(leases.iter().map(|lease| connect(self.lease(*lease)))).await?;
         let numbered = || remotes.iter().zip(0..=u8::MAX);
+
+        // Each lease joins without peers first, so that its provider tells how the others can reach it.
         let joined = try_join_all(
             numbered().map(|(remote, number)| join(remote, NetworkRequest { number, peers: None })),
         )
         .await?;
         try_join_all(numbered().map(|(remote, number)| {
-            // A provider cannot choose its number.
+            // Then each lease learns of all the others. Their numbers are set here again, and not taken from the
+            // answers, so that no provider can choose its own.
             let all = joined
                 .iter()
                 .zip(0..=u8::MAX)
@@ -55,6 +58,8 @@ impl Client {
             )
         }))
         .await?;
+
+        // Wait until each lease has had a handshake with all its peers.
         let start = Instant::now();
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;

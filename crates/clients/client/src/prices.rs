@@ -1,5 +1,8 @@
 //! Prices of recent bids in dollars an hour: per unit of capacity, and per GPU. A bid for a specific model
 //! (`h100-sxm-80gi`) also counts for each more general one (`h100`).
+//!
+//! A *unit* is 1 CPU, 4 GiB of memory and 64 GiB of storage. A token's *governed price* is its value in dollars, which
+//! the market's governance sets.
 
 mod recent_orders;
 

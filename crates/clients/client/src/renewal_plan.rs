@@ -1,4 +1,5 @@
-//! The wish that a lease renews. A client carries it, and its store keeps it until the lease is marked.
+//! A tenant's request that a new lease renews. The renewal takes effect when the lease is *marked* in the contract of
+//! its spending key. Until then the client's store keeps the plan, so that a resumed deployment still sets the mark.
 
 use iono_time::DAY;
 use serde::{Deserialize, Serialize};

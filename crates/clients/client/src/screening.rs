@@ -1,5 +1,9 @@
 //! Leaves providers out of an order for what others have found: missing attestations (SP-5), wrong GPUs (SP-41),
 //! marks of false ends, and ends for abuse (SP-9). The order book looks at none of these, so the tenant lists who may bid.
+//!
+//! A *mark of a false end* is a tenant's public statement that the provider lied about why a lease ended. An *end for
+//! abuse* is a lease that the provider has closed with that reason. Neither is proof, so the marks of other tenants and
+//! the ends for abuse only give a chance, by which each order draws anew whether it avoids the provider.
 
 #[cfg(test)]
 mod tests;
@@ -38,8 +42,9 @@ enum Objection {
 }
 
 impl Objection {
-    /// Whether the provider may not bid even if nobody else would. Naming a provider overrules all objections but
-    /// those for which the tenant has asked.
+    /// Whether the provider may not bid even if nobody else would. `is_named` says that the order's list of allowed
+    /// providers has it. That overrules an objection, unless the tenant has asked for the check behind it: for
+    /// attestations, or for verified hardware.
     fn bars(self, is_named: bool, wants_verified: bool) -> bool {
         match self {
             Self::NotAttested => true,
@@ -70,7 +75,8 @@ pub(crate) struct Screening {
     pub(crate) barred: LeftOut,
     /// The providers that may bid only if nobody else is likely to.
     pub(crate) doubted: LeftOut,
-    /// Whether the order needs attestations, so that nobody may bid who registers after it.
+    /// Whether the order needs attestations. It then has to list the allowed providers, since a list of denied ones
+    /// would admit an unattested provider that registers afterwards.
     pub(crate) needs_allow_list: bool,
 }
 

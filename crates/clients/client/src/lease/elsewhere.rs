@@ -1,4 +1,7 @@
 //! The leases of an account that were ordered on other computers.
+//!
+//! This computer's store has neither the manifests of such leases nor their names. So their providers are asked for the
+//! manifests, and each answer is checked against the hash on the chain.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,7 +20,8 @@ use crate::funds::wallets_of;
 use crate::leases::many_lease_words;
 use crate::remote::{CONCURRENT_REQUESTS, Permission, RemoteContext as _, RemoteLease};
 
-/// A provider keeps the manifest of an ended lease as long as its volumes, which is a day by default.
+/// For how long after a lease's end its provider is still asked. A provider keeps the manifest of an ended lease as
+/// long as its volumes, which is a day by default.
 const MAX_SECONDS_SINCE_END: u64 = 7 * DAY;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -44,8 +48,9 @@ impl Client {
                 wallets.push(key.wallet());
             }
         }
-        // Whoever can order in a wallet chooses the names of its leases, and would get what is sent to such a name. So
-        // another owner's wallet, or that of a key with another signer, counts only if the user has chosen it.
+        // Whoever can order from an escrow wallet chooses the names of its leases, and would get the files and secrets
+        // that the user sends to such a name. So the wallet of another owner, or of a spending key with another signer,
+        // counts only if the user has chosen it.
         let chosen = self.wallet(None).filter(|wallet| !wallets.contains(wallet));
         wallets.extend(chosen);
         let mut records = self.records().await?;

@@ -1,4 +1,5 @@
-//! Asks a lease's provider whether it would serve added time. The contract sells that without the provider's consent.
+//! Asks a lease's provider, before an extension, whether it would serve the added time. The contract extends a lease
+//! without the provider's consent, so the tenant could otherwise pay for time in which nothing runs.
 
 use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{Problem, ServiceStatus};
@@ -9,8 +10,8 @@ use crate::leases::existing_lease;
 use crate::offers::ANSWER_TIMEOUT;
 
 impl Lease {
-    /// Fails if its provider has said that it will not serve more time, or not before its maintenance is over. A
-    /// provider that does not answer is no reason, since the lease must not run out during its outage.
+    /// Fails if the lease's provider has said that it will not serve more time, or not before its maintenance is over.
+    /// The check passes if the provider does not answer, since the lease must not run out during the provider's outage.
     pub async fn check_more_time_is_served(&self) -> Result<()> {
         let paid_until = existing_lease(self.client.chain(), self.id).await?.end;
         let (notice, services) =

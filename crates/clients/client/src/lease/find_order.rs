@@ -1,6 +1,8 @@
-//! Finds the order of a stored deployment. Its number can change in a re-org, and is unknown after a crash before the
-//! receipt. Anyone can copy its manifest hash into an order for another provider, who would then get the secrets. So an
-//! order counts only if the account placed it.
+//! Finds the order on the chain that belongs to a deployment's record in the client's store.
+//!
+//! The order's number can change in a re-org, and is unknown after a crash before the receipt. So the order is
+//! recognised by its manifest hash. But anyone can copy that hash into an order for another provider, who would then be
+//! sent the manifest with its secrets. So an order counts only if the tenant's own account placed it.
 
 use std::collections::HashSet;
 
@@ -24,7 +26,7 @@ use crate::leases::order_words;
 use crate::spending_keys::{contract_of, wallets_open_to};
 use crate::store::DeploymentRecord;
 
-/// Endpoints limit the values of a topic.
+/// Number of orders in one request for logs. RPC endpoints limit how many values a filter may list for a topic.
 const ORDERS_IN_FILTER: usize = 100;
 
 /// The number of a record's order; `None` if it is in no block. The stored number is checked against the chain,
@@ -46,6 +48,9 @@ pub(crate) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result
             Err(_) => {}
         }
     }
+
+    // The stored number is missing or wrong. Search the orders of all wallets from which the account can have paid, the
+    // newest first.
     let mut wallets = wallets_of(chain, record.account).await?;
     wallets.extend(wallets_open_to(chain, record.account).await?);
     let orders = orders_of(chain, &wallets).await?;
@@ -63,7 +68,8 @@ pub(crate) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result
                 return Ok(Some(event.order.saturating_to()));
             }
         }
-        // Otherwise a missing log would prove nothing.
+        // The search may pass over these orders only if the RPC gave the log of each. A missing one could be the order
+        // that is looked for.
         let logged: HashSet<u64> = logged.iter().map(|(event, _)| event.order.saturating_to()).collect();
         if let Some((order, _)) = some.iter().find(|(order, _)| !logged.contains(order)) {
             chain.forget_history(&query.filter);
@@ -81,14 +87,19 @@ struct Receipt {
     logs: Vec<Log>,
 }
 
-/// Whether the account placed the order of this log. The answer rests on what the RPC has, never on what it lacks: a
-/// stranger can give his wallet to the account afterwards, and the log of that may be late.
+/// Whether the account placed the order of this log.
+///
+/// That the account owns the paying wallet today proves nothing: a stranger can order, and then give that wallet to the
+/// account. Nor does it help to find no log of such a transfer, since logs can be late. So the answer rests only on
+/// data that the RPC has, such as the receipt of the order's transaction.
 pub(crate) async fn is_placed_by(chain: &Chain, account: Address, wallet: U256, order: &Log) -> Result<bool> {
     let (unread, hash) = ("cannot read who placed the order", order.transaction_hash.unwrap_or_default());
     let receipt =
         chain.rpc.raw_request::<_, Option<Receipt>>("eth_getTransactionReceipt".into(), [hash]).await;
     let receipt = receipt.or_fail(ErrorKind::Rpc, unread)?;
     let receipt = receipt.ok_or_else(|| behind(format!("{unread}: the RPC lacks transaction {hash}")))?;
+
+    // The account has sent the transaction itself: to the order book, or to the wallet's spending key.
     if receipt.from == account && receipt.to == Some(chain.book.order_book) {
         return Ok(true);
     }
@@ -96,18 +107,23 @@ pub(crate) async fn is_placed_by(chain: &Chain, account: Address, wallet: U256, 
     if receipt.from == account && key.is_some() && receipt.to == key {
         return Ok(true);
     }
-    // A bundle can have the operations of strangers too, and the EntryPoint logs whose each one is.
+    // The account has sent a user operation (ERC-4337). Its transaction can bundle the operations of strangers too, and
+    // the EntryPoint contract logs the sender of each.
     let has_order =
         |operation: &BundledOperation<'_>| operation.logs.iter().any(|log| log.inner == order.inner);
     let operation = BundledOperation::all_in(&receipt.logs).into_iter().find(has_order);
     if operation.is_some_and(|operation| operation.outcome.sender == account) {
         return Ok(true);
     }
-    // Otherwise only a contract account orders in the transaction of another. It had the wallet before, or got it new there.
+    // What remains is a contract account, such as a Safe, which orders within a transaction that somebody else sends. A
+    // plain key cannot do that, nor can one that is delegated to the code for user operations.
     let code = chain.rpc.get_code_at(account).await.or_fail(ErrorKind::Rpc, unread)?;
     if code.is_empty() || delegate_in(&code) == Some(ACCOUNT_CODE) {
         return Ok(false);
     }
+
+    // The order is the contract account's if its wallet was created for the account in this transaction, or belonged to
+    // the account in the block before.
     let of_escrow = receipt.logs.iter().filter(|log| log.address() == chain.book.escrow);
     let mut created = of_escrow.filter_map(|log| WalletCreated::decode_log(&log.inner).ok());
     if let Some(created) = created.find(|created| created.wallet == wallet) {
@@ -118,7 +134,8 @@ pub(crate) async fn is_placed_by(chain: &Chain, account: Address, wallet: U256, 
     if Some(holder) != key {
         return Ok(holder == account);
     }
-    // A spending key counts every order but its owner's.
+    // The wallet belonged to a spending key. That logs `Counted` for every order but its owner's, so without such a log
+    // the key's owner has ordered.
     let mut of_key = receipt.logs.iter().filter(|log| log.address() == holder);
     let is_counted = of_key.any(|log| Counted::decode_log(&log.inner).is_ok());
     let info = ISpendingKey::new(holder, &chain.rpc).info().call().await.or_call(unread)?;

@@ -1,5 +1,8 @@
-//! Keeps an extension from paying the provider's gas again. A provider spreads its gas over the ordered time, and an
-//! extension has the same rate. A quote for unchanged resources has only the gas that is still unpaid.
+//! Lowers the rate of an extended lease, so that the tenant does not pay for the provider's gas again.
+//!
+//! A provider's bid spreads the provider's gas over the ordered time, and an extension keeps that rate. A lease that is
+//! ordered for an hour and extended to ten would thus pay for the gas ten times. So the client asks the provider for a
+//! quote for the same resources, whose rate has only the gas that is still unpaid, and updates the lease to it.
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
@@ -19,7 +22,7 @@ use crate::offers::{ANSWER_TIMEOUT, ProviderOffer};
 use crate::prices::dollars;
 use crate::remote::{Permission, RemoteLease};
 
-/// The tenant's transactions for a new rate cost about this part of what a provider asks for its gas.
+/// What the tenant's own transactions for a new rate cost, roughly, as a share of what the provider asks for its gas.
 const UPDATE_COST_IN_PROVIDER_GAS: f64 = 0.75;
 
 impl Lease {
@@ -40,6 +43,7 @@ impl Lease {
             let saved_dollars = dollars(rate, token.price) * expected_seconds as f64 / 3_600.0;
             saved_dollars > gas_dollars * UPDATE_COST_IN_PROVIDER_GAS
         };
+        // If even a rate of zero would save too little, the provider need not be asked.
         if !is_worth_saving(words.rate()) {
             return Ok(Rate::default());
         }
@@ -60,7 +64,8 @@ impl Lease {
         if !missing.is_zero() {
             self.client.top_up(&sender, token, words.wallet, missing, sent).await?;
         }
-        // An update takes back the provider's right to close the lease when its workload has ended.
+        // A tenant can allow the provider to close the lease when its workload has ended. An update takes that right
+        // back, so it is read first, and given again afterwards.
         let call = ILeaseBook::isCompletionAllowedCall { lease: U256::from(self.id) };
         let may_complete = chain.view_if_present(chain.book.lease_book, call, BlockId::latest()).await?;
         let step = Box::pin(self.update_step(&words, quote, spec, false)).await?;
@@ -75,7 +80,7 @@ impl Lease {
         Ok(saved_rate)
     }
 
-    /// What the provider adds to a lease at present; `None` if it names nothing.
+    /// The dollars that the provider says it adds to the price of a whole lease for its gas; `None` if it names none.
     async fn provider_gas_dollars(&self, provider: u32) -> Result<Option<f64>> {
         // Such a client must not connect to whatever address a provider has registered.
         if self.client.is_public_only() {

@@ -1,4 +1,8 @@
 //! The findings of leases, which `iono status`, `iono ps`, `iono watch` and the portal all show. Nothing here does I/O.
+//!
+//! A *finding* is something that needs the tenant's attention, with a remedy. Its *level* rises when the matter gets
+//! worse, so that it is reported again. A provider *drains* when it takes no new leases and extends none, as before
+//! maintenance; its *notice* announces that.
 
 mod providers;
 mod workload;
@@ -31,7 +35,7 @@ pub struct LeaseHealth {
     pub seconds_left: u64,
     /// Whether the end of the paid time is near enough for a finding, and no renewal will move it.
     pub ends_soon: bool,
-    /// Why the lease will not be renewed although it is marked, and what to do.
+    /// Why the lease will not be renewed although it is marked as renewing, and what to do.
     pub renewal_problem: Option<&'static str>,
     /// The notice of the lease's provider, if that drains.
     pub notice: Option<Notice>,
@@ -43,12 +47,13 @@ pub struct LeaseHealth {
     pub lacks_manifest: bool,
     /// The limits that the lease's replicas have reached.
     pub limits_hit: Vec<LimitHit>,
-    /// When its present series of crashes was first seen, in unix seconds. Only a reader with a memory knows that.
+    /// When the lease's present series of crashes was first seen, in unix seconds. Only `iono watch` sets it, since it
+    /// remembers what it saw before.
     pub crashing_since: Option<u64>,
 }
 
 impl LeaseHealth {
-    /// The findings of some leases. One about a provider stands for all of them that are there.
+    /// The findings of some leases. A finding about a provider appears once, for all the leases at that provider.
     pub fn findings_of(leases: &[Self]) -> Vec<Finding> {
         leases.iter().flat_map(Self::own_findings).chain(Self::findings_of_providers(leases)).collect()
     }
@@ -62,7 +67,8 @@ impl LeaseHealth {
     pub fn own_findings(&self) -> Vec<Finding> {
         let mut findings = Vec::from_iter(self.crash());
         findings.extend(self.restored());
-        // Its controller extends and replaces a replica, and the service's findings say if that fails.
+        // The lease is a replica of a service. The service's controller extends and replaces it, and the findings of
+        // the service say if that fails.
         if self.replica_of.is_some() {
             return findings;
         }
@@ -72,7 +78,8 @@ impl LeaseHealth {
         findings
     }
 
-    /// Adds what decides whether the lease can go on.
+    /// Adds the state of the lease's renewal and its provider's notice, which decide whether it goes on after its paid
+    /// time.
     #[must_use]
     pub fn with_outlook(self, renewal: Option<&RenewalStatus>, notice: Option<Notice>) -> Self {
         // A pause and a notice are findings of their own.
@@ -95,7 +102,8 @@ impl LeaseHealth {
         self.replica_of.as_deref().or(self.name.as_deref())
     }
 
-    /// The chain's time. Past the end nothing is left to count from, so this machine's clock stands in.
+    /// The chain's time, computed from the lease's end and the seconds that are left. After the end these are always 0,
+    /// so this machine's clock is used.
     fn now(&self) -> u64 {
         match self.seconds_left {
             0 => unix_now().max(self.ends_at),
@@ -125,7 +133,8 @@ impl LeaseHealth {
         let remedy =
             format!("`iono status {id}` shows the renewal, and `iono extend {id} 24h` pays for another day");
         let mut finding = self.finding(Kind::Renewal, "renewal", text, remedy);
-        // The level stays, since the lease's end is a finding of its own when it comes near.
+        // `with_deadline` would raise the level as the end comes near. That is not wanted here, since `ending` reports
+        // a near end as a finding of its own.
         finding.deadline = Some(self.ends_at);
         Some(finding.critical_if(self.seconds_left < DAY))
     }

@@ -38,7 +38,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// For this long after a lease's completion, its provider is asked whether it still has the volumes.
 const MAX_SECONDS_SINCE_COMPLETION: u64 = 2 * DAY;
 
-/// A list of leases, with what their entries have no field for.
+/// A list of leases, with further facts about them for which [`LeaseSummary`] has no field.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct LeaseOverview {
@@ -162,7 +162,8 @@ impl Client {
         self.read_preferring_snapshot(|state| self.read_overview(state, with_ended)).await
     }
 
-    /// Reads the contracts through `state`. Silent providers can outlast a snapshot, so they are asked without it.
+    /// `state` is a client for reading the contracts, usually on a snapshot of one block. Providers are asked through
+    /// `self`, since the wait for a silent one can last longer than a node keeps the state of that block.
     async fn read_overview(&self, state: Self, with_ended: bool) -> Result<LeaseOverview> {
         let account = self.address().await?;
         let tokens = state.tokens().await?;
@@ -173,6 +174,9 @@ impl Client {
         let entries = load_entries(state.chain(), account, &keys, now).await?;
         let (shown, omitted): (Vec<_>, Vec<_>) =
             entries.into_iter().partition(|entry| with_ended || entry.is_live());
+
+        // Ask the providers for the status of leases. That includes completed leases that the list omits, since their
+        // providers may still keep their volumes.
         let completed = omitted.iter().filter(|entry| entry.has_completed_lately(now));
         let asked = completed.chain(shown.iter().filter(|entry| entry.needs_provider_status()));
         let mut asked: Vec<_> = asked.filter_map(|entry| Some((entry.order, entry.lease?))).collect();
@@ -183,6 +187,9 @@ impl Client {
         let providers = Provider::load_many(state.chain(), ids).await?;
         let (mut answers, notices_by_provider) =
             tokio::join!(ask_providers(self, &providers, asked), notices_of(self, &providers));
+
+        // Collect the notices and renewals of live leases. Only a spending key renews, so the leases of the account's
+        // plain wallets are not looked up.
         let mut notices = BTreeMap::new();
         let mut may_renew = Vec::new();
         for entry in shown.iter().filter(|entry| entry.is_live()) {
@@ -193,11 +200,13 @@ impl Client {
             }
         }
         let renewals = self.renewals(&may_renew).await?;
+
+        // Put the list together.
         let volumes_kept_until = answers
             .iter()
             .filter_map(|(lease, answer)| Some((*lease, answer.as_ref().ok()?.volumes_kept_until?)))
             .collect();
-        // The newest record wins, since an update may have changed the name.
+        // Of a lease's records in the store the newest gives the name, since an update may have changed it.
         let records = self.records().await?.into_iter();
         let mut names: BTreeMap<_, _> = records.filter_map(|record| record.order.zip(record.name)).collect();
         let mut leases = Vec::new();
@@ -335,6 +344,7 @@ async fn ask_providers(
     providers: &[Provider],
     leases: Vec<(u64, LeaseWords)>,
 ) -> BTreeMap<u64, Result<LeaseStatus, String>> {
+    // The leases of one wallet share a client certificate, which is made at its first use.
     let identities: &BTreeMap<_, _> =
         &leases.iter().map(|(_, words)| (words.wallet, OnceCell::new())).collect();
     let ask = |(lease, words): (u64, LeaseWords)| async move {

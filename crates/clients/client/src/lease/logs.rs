@@ -94,7 +94,7 @@ impl<Q, T> Follower<Q, T> {
         Ok(Self { client, remote, query, open: None, last_received: Instant::now(), is_retry: false })
     }
 
-    /// The next item of a connection, which is kept only if there is one.
+    /// Reads the next item of a connection. The connection is kept for the next read only if it gave an item.
     async fn read(
         &mut self,
         opened: Result<BoxStream<'static, Result<T, ClientError>>, ClientError>,
@@ -136,7 +136,8 @@ impl Follower<LogQuery, LogLine> {
                 None => self.remote.api.logs(self.remote.lease, &self.query).await,
             };
             let broken = match self.read(opened).await {
-                // Replicas' clocks may differ, so lines are only filtered after a reconnect.
+                // A line that is older than the newest one shown counts as a repetition. That would also drop the lines
+                // of a replica whose clock is behind, so lines are dropped only after a reconnect.
                 Ok(Some(line)) if shown.is_new(&line) || !self.is_retry => return Ok(Some(line)),
                 Ok(Some(_)) => continue,
                 ended => ended.err(),

@@ -1,4 +1,7 @@
 //! A lease's manifest, from the store to the provider and back.
+//!
+//! The chain has only the hash of the manifest and a random salt. The *agreed* manifest is the one with that hash. The
+//! client's store and the provider each have a copy, so either can replace the other's if that is lost.
 
 use std::time::{Duration, Instant};
 
@@ -127,15 +130,17 @@ impl Lease {
         Ok(ManifestSent { lease: self.id, manifest_hash: receipt.hash, changed: receipt.changed })
     }
 
-    /// The stored record with this hash, if it is this lease's. The signer of a spending key can give its own lease the
-    /// hash of any other one, and its provider must not get that lease's secrets then.
+    /// The stored record with this hash, if it belongs to this lease. The hash alone does not prove that. The signer of
+    /// a spending key can give its own lease the hash of any other lease, and its provider would then be sent the
+    /// secrets of that other lease.
     pub(super) async fn kept_record(&self, hash: B256) -> Result<Option<DeploymentRecord>> {
         let Some(record) = self.client.store().deployment(hash).await? else { return Ok(None) };
         let chain = self.client.chain();
         if record.chain_id != chain.book.chain_id || record.order_book != chain.book.order_book {
             return Ok(None);
         }
-        // The record lacks its number after a crash, and has a former one after a re-org.
+        // The record lacks the order's number after a crash, and has an outdated one after a re-org. The order is then
+        // looked up on the chain.
         let is_own = record.order == Some(self.id) || order_of(chain, &record).await? == Some(self.id);
         Ok(is_own.then_some(record))
     }

@@ -1,4 +1,8 @@
 //! Marks the end of a lease as false (SP-9).
+//!
+//! An end is *false* if the provider lied about why it closed the lease, or did not serve it. A *mark* is the tenant's
+//! public statement of that, by which other tenants may leave the provider out of their orders. Its weight is half of
+//! the market fees that the tenant has paid and not yet used for a mark, so marks with weight cost money to fake.
 
 use std::cmp::Reverse;
 
@@ -89,7 +93,9 @@ impl Lease {
         }
     }
 
-    /// The leases of all escrow accounts that the marking owner has: the spending key, or else the client's account.
+    /// The leases whose fees can add to the mark's weight. The contract records the mark for the owner of the lease's
+    /// wallet, so these are the leases of the spending key if one owns it, and else those of all wallets of the
+    /// client's account.
     async fn paid_leases(&self, key: Option<&SpendingKey>) -> Result<Vec<PaidLease>> {
         let chain = self.client.chain();
         let wallets = match key {
@@ -112,7 +118,8 @@ fn worth_counting(mut leases: Vec<PaidLease>) -> Vec<U256> {
     leases.iter().take(MAX_COUNTED_LEASES).map(|paid| U256::from(paid.lease)).collect()
 }
 
-/// Other ends can be marked too, but are too usual for advice, or have cost the provider a penalty.
+/// Whether the contract takes this reason from the provider without proof. Other ends can be marked too, but no mark is
+/// suggested for them: they are too usual, or have already cost the provider a penalty.
 fn rests_on_providers_word(reason: CloseReason) -> bool {
     use CloseReason::{Completed, CrashLoop, ImageUnavailable, ManifestMissing, PolicyViolation};
     matches!(reason, Completed | ImageUnavailable | CrashLoop | ManifestMissing | PolicyViolation)

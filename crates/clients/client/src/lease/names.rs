@@ -1,5 +1,8 @@
-//! Finds leases by their names. No name rests on a provider's word, or a provider could draw another lease's files and
-//! secrets to itself.
+//! Finds leases by their names.
+//!
+//! A name comes from the client's store, or from a manifest that matches the hash on the chain. It never rests on a
+//! provider's word alone. Otherwise a provider could claim the name of another lease, and get the files and secrets
+//! that the user sends to that name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -83,8 +86,9 @@ fn service_names(salted: &SaltedManifest) -> String {
     names.join(",")
 }
 
-/// Never guesses among running leases, since the command may delete data. The `unanswered` leases run too, and might
-/// have the name.
+/// Chooses the lease that a name means. It never guesses among running leases, since the command may delete data.
+/// `unanswered` are running leases from other computers whose providers did not give the manifest, so any of them might
+/// have the name. `newest` is the newest lease of that name, also if it has ended.
 fn choose(name: &str, running: &[u64], unanswered: &[u64], newest: Option<u64>) -> Result<u64> {
     if let Some(lease) = unanswered.first() {
         let why = format!("`{name}` might mean lease {lease}, whose provider does not answer");

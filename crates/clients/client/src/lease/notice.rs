@@ -1,4 +1,7 @@
 //! A provider's notice that it drains, and when its maintenance begins.
+//!
+//! A provider *drains* when it takes no new leases and extends none. Its profile on the chain has a flag for that. The
+//! time of the maintenance is not on the chain, so the provider itself is asked for it.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
 //! Recognises a lease whose confirmation was missed through an outage of the chain. The contract closes it as expired.
+//!
+//! A provider that misses the deadline for its confirmation normally gets a penalty, and the lease closes as not
+//! confirmed. If the chain had an outage since the match, the contract excuses the provider and uses the same reason as
+//! for a lease whose paid time is over. This module tells those two kinds of expiry apart.
 
 use iono_bindings::LeaseWords;
 use iono_error::Result;
@@ -26,6 +30,7 @@ impl Lease {
     }
 }
 
+/// Whether the lease is closed as expired, and stopped at its very start, which is `end` minus `duration`.
 fn has_expired_at_its_start(words: &LeaseWords) -> bool {
     words.close_reason() == Some(CloseReason::Expired)
         && words.stopped_at + u64::from(words.duration) == words.end

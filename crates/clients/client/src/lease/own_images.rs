@@ -1,4 +1,8 @@
 //! Decides which private images are uploaded for a lease that exists.
+//!
+//! An *own* image is one that the tenant's Docker has built or pulled. The manifest names it by its digest, and the
+//! client uploads it to the provider. A private image that *keeps its name* is not uploaded, and the provider has to
+//! get it by that name itself.
 
 use iono_error::Result;
 use iono_lease_api::Hosting;

@@ -20,7 +20,8 @@ use crate::remote::{Permission, RemoteContext as _};
 /// By rounding, an extension may cost this many units more than the lock for the added seconds.
 const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
 
-/// What a close does with the volumes of a service's replica, which its provider keeps unless it is told otherwise.
+/// What a close does with the volumes of a lease that is a service's replica. Its provider keeps them even after the
+/// tenant's close, unless it is asked to delete them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReplicaVolumes {
     Delete,
@@ -117,10 +118,16 @@ impl Lease {
         let tokens = self.client.tokens_at_feed_prices().await?;
         let token = tokens.by_id(words.token)?;
         let sender = self.client.sender().await?;
+
+        // Find out what the added time locks in escrow.
         let (payable, added) = (words.payable_seconds(), u64::from(seconds));
         let price = words.rate().extension_cost(payable, payable + added, words.decimals, words.payer_fee);
-        // A settlement in the meantime changes the rounding by at most this much.
+        // A settlement before the transaction is mined changes the rounding of `price`, but cannot raise it above
+        // `most`.
         let most = lock_of(words.rate(), added, words.decimals, words.payer_fee) + MAX_ROUNDING;
+
+        // Check the rate and the amount. The signer of a spending key can raise a lease's rate, and the key's owner
+        // must not pay that rate without having accepted it.
         let paying = Box::pin(self.key_with_record(&words)).await?;
         match (max_rate, &paying) {
             (Some(max_rate), _) if words.rate() > max_rate => return Err(self.too_dear(token, words.rate())),
@@ -132,6 +139,8 @@ impl Lease {
         if let Some(paying) = &paying {
             paying.key.check_spending(words.rate(), price).await?;
         }
+
+        // Deposit what the wallet lacks, and extend the lease.
         let free = free_balance(chain, words.wallet, token).await?;
         let step = self.extension_step(paying.as_ref(), &words, seconds);
         let mut sent = Vec::new();
@@ -144,12 +153,14 @@ impl Lease {
             .event::<ILeaseBook::LeaseExtended>()
             .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no extension"))?;
         sent.push(extended);
-        // Only a key without caps lets this happen.
+        // The rate has risen between the checks and the transaction. That can only happen with a spending key whose
+        // contract cannot cap the rate of an extension.
         if event.amount > most {
             self.client
                 .emit(Event::RateRaisedMeanwhile { lease: self.id, locked: token.amount(event.amount) });
         }
-        // It is paid: an error would make the caller pay again.
+        // The time is paid for, so nothing below may fail: an error would make the caller pay again. What remains is to
+        // take the provider's gas out of the rate, if that is worth a transaction.
         let now = chain.head().await.map_or_else(|_| iono_time::unix_now(), |(_, now)| now);
         let ends_at: u64 = event.end.saturating_to();
         let left = ends_at.saturating_sub(now);
@@ -198,6 +209,8 @@ impl Lease {
             deleted_kept_volumes,
             transactions,
         };
+
+        // If the lease has ended already, a close only asks its provider to delete the volumes that it has kept.
         let deletes_replica_volumes =
             replica_volumes == ReplicaVolumes::Delete && self.may_be_replica_with_volumes(words.wallet).await;
         let may_have_volumes = words.lease_state() == Some(LeaseState::Closed)
@@ -206,12 +219,15 @@ impl Lease {
             let cost = self.final_cost(&order).await;
             return Ok(closed(U256::ZERO, cost, Vec::new(), true));
         }
+
+        // Close the lease on the chain.
         let call = ILeaseBook::closeCall { lease: U256::from(self.id) };
         let step = Step::new("close", format!("close lease {}", self.id), chain.book.lease_book, &call);
         let step = self.client.route_for(words.wallet, step).await?;
         let sent = sender.send_last(step).await.map_err(with_billing_reminder)?;
         let event = sent.event::<ILeaseBook::LeaseClosed>();
-        // If the time had run out before, the provider cannot tell from the chain that the data is not wanted.
+        // If the paid time had run out, the contract gives that as the reason, and not the tenant's close. The provider
+        // then cannot tell from the chain that the data is not wanted, so it is asked to delete the volumes.
         let has_expired = event.as_ref().is_some_and(|event| event.reason == CloseReason::Expired.code());
         let has_deleted = has_expired && self.delete_volumes().await;
         if deletes_replica_volumes && !has_expired {
@@ -235,7 +251,8 @@ impl Lease {
         Some(cost.with_match_fee(order, &words))
     }
 
-    /// A service pays from a spending key. A failure to read the chain must not keep a lease from being closed.
+    /// Whether the lease may be a service's replica with persistent volumes. Services pay from spending keys, so no
+    /// other lease is one. This never fails, since a failure to read the chain must not keep a lease from being closed.
     async fn may_be_replica_with_volumes(&self, wallet: u64) -> bool {
         if !matches!(self.client.spending_key_of(wallet).await, Ok(Some(_))) {
             return false;

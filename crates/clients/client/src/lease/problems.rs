@@ -13,7 +13,9 @@ use crate::event::{Event, describe_problem};
 /// When a service's time to become ready is over, its provider needs this long to say what the service has answered.
 const REPORT_TIME: Duration = Duration::from_secs(10);
 
-/// How long a problem lasts before it is reported, and before the wait ends. `ready_time` is that of the manifest.
+/// How long a problem has to last before it is reported, and how long before the client stops waiting for the workload.
+/// The second is `None` if this problem never ends the wait. `ready_time` is how long the manifest allows the service
+/// to become ready.
 fn time_limits(code: &str, ready_time: Option<Duration>) -> (Duration, Option<Duration>) {
     let seconds = Duration::from_secs;
     match code {
@@ -83,11 +85,15 @@ impl ProblemTracker {
                 emit(Event::ServiceBlocked { service: service.to_owned(), problem: problem.clone() });
                 observed.reported = true;
             }
+
+            // A service that exits or does not answer may only be waiting for another one, such as its database. So the
+            // time in which another service is still starting is added to its limit.
             let may_need_others = matches!(problem.code.as_str(), Problem::EXITED | Problem::NO_ANSWER);
             if may_need_others && starting.iter().any(|other| other.name != service) {
                 observed.waited_for_others = lasted;
             }
-            // Engines double the pause between two starts, so the next one can be as far away as the wait was long.
+            // Container engines double the pause before each restart. A service that has exited again and again for a
+            // minute may thus pause for another minute after the others are up, so that time counts twice.
             let pauses = if problem.code == Problem::EXITED { 2 } else { 1 };
             let excused = pauses * observed.waited_for_others;
             if fail_after.is_some_and(|limit| lasted >= limit + excused) {

@@ -1,4 +1,8 @@
 //! Marks a lease of a spending key as renewing, and reads that mark.
+//!
+//! The *mark* is an entry in the contract of the spending key that pays for the lease. It lets anybody extend the lease
+//! from the key's money by one *period* at a time, within a budget and up to a last time. The lease's provider does
+//! that. A tenant who rents without a spending key gets one for this purpose, the *renewal key*.
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U40;
@@ -65,7 +69,9 @@ impl Lease {
         };
         let period_seconds = period_for(&key, &lease, plan, period_seconds, gas_dollars_of(&hosting)).await?;
         self.mark_as_planned(plan, period_seconds).await?;
-        // The provider's quote for a marked lease keeps the gas of one renewal in each period.
+        // The rate has the provider's gas, spread over the lease's duration so far. With a longer period each renewal
+        // would pay too much for gas, so the provider is asked for a lower rate. That comes after the mark, since the
+        // quote for a marked lease keeps the gas of one renewal in each period.
         if period_seconds > lease.duration {
             self.drop_gas_of_renewals(&key, plan).await;
         }
@@ -81,7 +87,8 @@ impl Lease {
         self.client.send(Step::new("renew", format!("renew lease {}", self.id), factory, &call)).await
     }
 
-    /// What the provider states; `None` if it does not renew such a lease. A gateway speaks for its light nodes.
+    /// The features that the lease's provider states; `None` if it does not renew this lease. A lease with a `fizz`
+    /// other than 0 runs on a light node, whose features the provider states in a list of their own.
     pub(crate) async fn renewing_provider(&self, lease: &LeaseWords) -> Result<Option<Hosting>> {
         let provider = Provider::load(self.client.chain(), lease.provider).await?;
         let hosting = hosting_of(&self.client, &provider).await?;
@@ -132,7 +139,8 @@ impl Lease {
         Ok(())
     }
 
-    /// Only the renewal key is filled unasked. How much a key with a signer holds is its owner's decision.
+    /// Deposits what the renewals need, if the account's own renewal key pays for the lease. No other key is filled
+    /// unasked: how much its signer has to spend is its owner's decision.
     pub(crate) async fn fund_own_renewal(&self) -> Result<()> {
         let key = self.paying_key().await?;
         if key.is_renewal_key() && key.is_used_by_owner().await? {
@@ -141,7 +149,8 @@ impl Lease {
         Ok(())
     }
 
-    /// The rate spreads the provider's gas over the ordered time, so a longer period would pay that many times.
+    /// Asks the provider for a lower rate. The present one spreads the provider's gas over the ordered time, so each
+    /// longer period would pay for that gas several times. A failure is only reported.
     async fn drop_gas_of_renewals(&self, key: &SpendingKey, plan: &RenewalPlan) {
         let _funds = self.client.lock_funds().await;
         if let Err(error) = self.drop_repeated_gas(key.token(), plan.seconds, &mut Vec::new()).await {
@@ -186,7 +195,8 @@ async fn period_for(
         return Err(Error::new(ErrorKind::Usage, why)
             .hint(format!("nothing was sent; name more than {least}, or no period")));
     }
-    // The gas in the present rate goes with a longer period, so it must not make the period short.
+    // A higher price makes the default period shorter. The provider's gas is left out of that price, since a longer
+    // period takes most of it out of the rate.
     let rent_per_hour = (dollars_per_hour - per_hour(gas_dollars, lease.duration)).max(0.0);
     let pricing = Pricing::of(lease);
     let daily_limit = key.info().await?.limits.daily;

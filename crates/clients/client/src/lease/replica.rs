@@ -1,4 +1,5 @@
-//! A replica for many shells and connections: they need no reads of the chain.
+//! A handle for opening many shells and connections to one replica. It remembers the provider's address and the client
+//! certificate, so that not each of them has to read the chain.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,8 +25,11 @@ pub struct Replica {
 }
 
 struct Shared {
+    /// The connection to the provider, with the time of the last attempt to refresh it.
     remote: Mutex<(Instant, Arc<RemoteLease>)>,
+    /// Set once the provider is known to start shells as another user.
     has_users: OnceCell<()>,
+    /// Set once the provider is known to forward ports.
     has_forwarding: OnceCell<()>,
 }
 

@@ -80,7 +80,7 @@ async fn wait_for_rollout(
             {
                 return Ok(Some(failure));
             }
-            // The provider is paid until the chain says so too.
+            // The provider's word that the lease is closed is not enough: it is paid until the chain says so too.
             if status.state == LeaseState::Closed {
                 let words = lease_words(client.chain(), remote.lease.0).await?;
                 if words.close_reason() == Some(CloseReason::Completed) {

@@ -52,7 +52,7 @@ pub(crate) async fn load(chain: &Chain, lease: u64) -> Result<LeaseTerms> {
     Ok(terms)
 }
 
-/// Searches backwards from the end of the bidding.
+/// The event of an order's creation. It is searched for backwards from the block in which bidding ends.
 async fn creation(chain: &Chain, order: u64) -> Result<(OrderCreated, Log)> {
     let words = order_words(chain, order).await?;
     if words.close_block == 0 {
@@ -73,7 +73,8 @@ async fn creation(chain: &Chain, order: u64) -> Result<(OrderCreated, Log)> {
 
 type Changes = (Vec<(LeaseUpdated, Log)>, Vec<(ManifestChanged, Log)>);
 
-/// At least the latest event of each kind.
+/// The lease's updates and manifest changes, with at least the latest of each kind. The lease book stores the blocks of
+/// those two, so only these blocks are read. On markets of earlier releases it does not, and all logs are searched.
 async fn latest_changes(chain: &Chain, lease: u64) -> Result<Changes> {
     let at = chain.book.lease_book;
     let topics = [topic(lease), None, None];

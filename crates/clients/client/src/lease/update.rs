@@ -138,12 +138,15 @@ impl Lease {
         let deployment = manifest.deployable(&self.client)?;
         let sender = self.client.sender().await?.address();
         let remote = self.connect(Permission::Write).await?;
+
+        // Refuse a manifest that the provider cannot run, or that would delete data, before anything is changed.
         let is_paused = check_state(&remote)?;
         require_keys(&remote, &deployment).await?;
         compose_features::warn_of_lacks(&self.client, &remote, &deployment).await?;
         let terms = terms::load(chain, self.id).await?;
         let token = tokens.by_id(remote.words.token)?;
-        // A paused lease may wait for its lost manifest, whatever has become of the image's tag.
+        // The images of a paused lease are not checked. It may be paused because the provider has lost its manifest,
+        // and must be able to get that again even if an image's tag now names one that fails the check.
         if !is_paused {
             require_fit(&remote, &ImageNeeds::of(&self.client, manifest, &deployment).await).await?;
         }
@@ -152,7 +155,7 @@ impl Lease {
         if must_keep_volumes {
             self.require_kept_volumes(terms.manifest_hash, manifest.manifest()).await?;
         }
-        // The old workload goes on until the provider has the new images.
+        // The images are uploaded first, so that the old workload goes on during the upload.
         if !self.client.is_dry_run() {
             send_images(&self.client, &remote, &manifest).await?;
         }
@@ -166,6 +169,8 @@ impl Lease {
                 transactions: Vec::new(),
             });
         }
+
+        // Put the new hash on the chain, then send the manifest and wait until the provider runs it.
         let mut record = DeploymentRecord::new(chain, sender, &manifest, deployment.name.as_deref())?;
         record.order = Some(self.id);
         let proposal = Proposal { deployment: &deployment, manifest: &manifest, record: &record, max_rate };
@@ -189,9 +194,9 @@ impl Lease {
         })
     }
 
-    /// The first half of an update: gives the provider the images, and agrees on the manifest on the chain. The workload
-    /// goes on unchanged until [`Lease::send_manifest`], so the caller chooses the moment of the change. Other resources
-    /// get a new price of at most `max_rate` whole tokens an hour.
+    /// The first half of an update: gives the provider the images, and agrees on the manifest on the chain. The
+    /// workload goes on unchanged until [`Lease::send_manifest`], so the caller chooses the moment of the change. Other
+    /// resources get a new price of at most `max_rate` whole tokens an hour.
     ///
     /// Volumes that the manifest lacks are deleted when it is sent.
     pub async fn stage_update(&self, manifest: &SaltedManifest, max_rate: Option<&str>) -> Result<()> {
@@ -208,7 +213,7 @@ impl Lease {
         }
         let mut record = DeploymentRecord::new(chain, self.client.address().await?, manifest, None)?;
         record.order = Some(self.id);
-        // Resuming interrupted deployments must not send it before the caller does.
+        // `Client::resume` sends the manifest of each record that is not done, and only the caller may send this one.
         record.done = true;
         let proposal = Proposal { deployment: &deployment, manifest, record: &record, max_rate };
         Box::pin(self.agree(&remote, &terms, &tokens, proposal, &|_, _| Ok(()))).await.map(drop)
@@ -313,8 +318,9 @@ fn manifest_step(chain: &Chain, lease: u64, manifest: &SaltedManifest) -> Step {
     Step::new("set_manifest_hash", doing, chain.book.lease_book, &call)
 }
 
-/// The amount that the wallet lacks for the new terms: for the price of the remaining time, and for the resource
-/// bracket (SP-25).
+/// The amount that the wallet lacks for the new terms. Its free balance and what the lease holds must together cover
+/// the larger of two amounts: the price of the remaining time, and the *bracket*, a minimum that grows in steps with
+/// the size of the resources (SP-25).
 pub(super) async fn missing_deposit(
     chain: &Chain,
     words: &LeaseWords,
@@ -336,7 +342,8 @@ pub(super) async fn missing_deposit(
         words.end.saturating_sub(from.max(words.settled_to)).saturating_sub(u64::from(words.unbilled))
     };
     let lock = |rate, seconds| lock_of(rate, seconds, words.decimals, words.payer_fee);
-    // The transaction settles the old terms; it may be mined a little later than now.
+    // The transaction first pays the provider for the time until it is mined, which may be a little later than now.
+    // Only what the lease holds after that counts towards the new price.
     let held = lock(words.rate(), left(now + MAX_INCLUSION_DELAY));
     let needed = lock(rate, left(now));
     Ok(bracket.max(needed).saturating_sub(free + held))

@@ -1,5 +1,8 @@
-//! Finds the orders of some wallets among those of everybody. `OrderBook` lists them; on markets of earlier releases they
-//! are searched for.
+//! Finds the orders of some wallets among those of everybody.
+//!
+//! `OrderBook` lists the orders of each wallet. On markets of earlier releases it does not, and the *lens*, the
+//! contract `MarketLens`, searches through all orders page by page. The oldest markets lack that search too, so there
+//! every order has to be read.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +21,9 @@ const MAX_ORDERS: u64 = 10_000_000;
 /// About as many orders as one call of the lens searches. The newest of them are never skipped, since a re-org may have
 /// removed some after they were counted.
 const ORDERS_PER_PAGE: u64 = 2_000;
-/// The look for a wallet's creation may take one range of logs for so many orders. If it is in vain, it has added a fifth to
-/// the requests of the search.
+/// Orders that are older than a wallet can be skipped, but finding the log of the wallet's creation takes requests too.
+/// One range of logs is allowed for every so many orders, so a fruitless attempt adds a fifth to the requests of the
+/// search.
 const ORDERS_PER_RANGE: u64 = 5 * ORDERS_PER_PAGE;
 /// Blocks by which a re-org may move a wallet's creation back.
 const REORG_BLOCKS: u64 = 64;
@@ -53,6 +57,8 @@ async fn orders_before_wallet(chain: &Chain, wallet: u64) -> Result<u64> {
         return Ok(0);
     };
     let last_old_block = created_in.saturating_sub(REORG_BLOCKS);
+    // Orders are numbered by time. Each round samples the `unknown` orders after `last_old` at equal steps, and so
+    // narrows the boundary between old and new orders down to one step.
     let mut last_old = 0;
     let mut unknown = skippable;
     while unknown > SAMPLES {

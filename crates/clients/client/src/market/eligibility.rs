@@ -25,7 +25,7 @@ pub struct Eligibility {
 }
 
 impl Eligibility {
-    /// Counts eligible providers that are left out among the others.
+    /// Moves the providers in `left_out` from the count of the eligible ones to `lacking`, each under its reason.
     pub(crate) fn leave_out(&mut self, left_out: &LeftOut, eligible: &[&Provider]) {
         for provider in eligible {
             let Some(misfit) = left_out.0.get(&provider.id) else { continue };

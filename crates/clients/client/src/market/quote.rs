@@ -165,6 +165,8 @@ impl Client {
             self.emit(note.clone());
         }
         let cost = draft.cost(chain).await?;
+
+        // Count the providers that could bid, by the chain's data.
         let all = Provider::all(chain).await?;
         let (mut eligible, mut providers) = eligible_providers(&all, &draft);
         let barred = Screening::read(self, manifest, deployment, &draft.provider_filter).await?.barred;
@@ -173,6 +175,8 @@ impl Client {
         eligible.retain(|provider| !barred.contains(provider.id));
         let token = &draft.token;
         let resources = draft.plan.resources;
+
+        // Ask a random sample of them for their price lists, and leave out those that cannot run the images.
         let mut offers = Offers::new();
         if let Some(timeout) = options.timeout {
             eligible.shuffle(&mut rand::rng());
@@ -188,6 +192,9 @@ impl Client {
         if providers.eligible == 0 && !all.is_empty() {
             self.emit(Event::NoEligibleProvider);
         }
+
+        // Estimate the price from recent bids. Each has its provider's gas, spread over that order's duration. So the
+        // gas is taken out of the bids, and added again for this order's duration.
         let gas_dollars = median_gas_dollars(&offers);
         let prices = BidPrices::recent_without_gas(self, &tokens, options.blocks, gas_dollars).await?;
         let range =

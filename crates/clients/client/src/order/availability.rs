@@ -21,14 +21,16 @@ const MAX_REASONS: usize = 5;
 const RECENT_ORDERS: u64 = 16;
 /// For how many blocks after an order's close its bids may hold room. A quorum on a fast chain has 80 for its match.
 const MAX_MATCH_BLOCKS: u64 = 100;
-/// For how many blocks after its close providers may not have seen that an order is decided.
+/// For how many blocks after its close the bids on a decided order may still hold room, since their providers may not
+/// have seen the decision yet.
 const USUAL_MATCH_BLOCKS: u64 = 2;
 
 /// Whether a provider can take the order.
 enum Availability {
     Available,
     Unavailable(String),
-    /// The provider lacks room, although its record on the chain has enough beside its leases.
+    /// The provider publishes too little room, but is large enough, and the chain shows enough beside its leases.
+    /// Providers reserve room for their open bids, so it may be free again in a moment.
     PerhapsHeldByBids(String),
     /// The provider does not answer, so its free capacity is not known.
     Unknown,
@@ -63,6 +65,7 @@ pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft, may_ask:
             Availability::Unknown => all_known = false,
         }
     }
+    // The order is refused only if it is certain that nobody can take it.
     if !all_known || reasons.is_empty() || (may_be_held && has_open_bids(chain).await?) {
         return Ok(());
     }

@@ -1,5 +1,10 @@
 //! Keys of manifests and other features that not all providers have. An order cannot ask for them, so only providers that
 //! state them may bid. Nor may those whose machines cannot run the images, or that the screening leaves out.
+//!
+//! A provider *states* its features in the offer that it publishes at its endpoint. The chain knows nothing of them,
+//! but an order can carry a short list of allowed or of denied providers. This module asks the providers, and makes
+//! that list. The *screening* goes by what others have found about a provider: a *barred* one may not bid, and a
+//! *doubted* one only if nobody else is likely to.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -62,7 +67,8 @@ impl Needs {
     }
 }
 
-/// Whether it has to wait for its volumes. A provider without snapshots would start it on empty ones.
+/// Whether the lease has to wait until its volumes are restored from a snapshot. A provider without snapshots would
+/// start it on empty ones.
 pub(super) fn is_restored(deployment: &Deployment) -> bool {
     restore_source(deployment.services.iter().map(|entry| &entry.service)).is_some()
 }
@@ -250,8 +256,9 @@ impl<'a> Wanted<'a> {
     }
 }
 
-/// Gives half of a list's places to the cheapest providers, so that forcing such a list on others hardly raises their
-/// prices. The other half stays random, since a list price binds nobody.
+/// Gives half of the places in a list of allowed providers to the cheapest ones. A provider can force tenants to use
+/// such a list, for example by lacking a feature, and that should hardly raise the price that they pay. The other half
+/// stays random, since a published price binds nobody.
 fn put_cheapest_first(serving: &mut [u32], dollars_per_hour: &BTreeMap<u32, f64>) {
     let mut cheapest: Vec<u32> =
         serving.iter().copied().filter(|id| dollars_per_hour.contains_key(id)).collect();
@@ -277,6 +284,8 @@ pub(super) async fn serving_providers(
         // The check of availability tells why.
         return Ok(draft.provider_filter.clone());
     }
+
+    // Leave out the providers that the screening bars. `able` are all that the contract would let bid.
     let able: BTreeSet<u32> = eligible.iter().map(|provider| provider.id).collect();
     eligible.retain(|provider| !screening.barred.contains(provider.id));
     if eligible.is_empty() {
@@ -286,6 +295,8 @@ pub(super) async fn serving_providers(
     let mut unwanted: Vec<u32> = screening.barred.0.keys().copied().collect();
 
     eligible.shuffle(&mut rand::rng());
+
+    // Ask the providers. The doubted ones are asked only if no other is likely to bid.
     let mut undoubted = eligible.clone();
     undoubted.retain(|provider| !screening.doubted.contains(provider.id));
     let mut found = wanted.search_among(client, &undoubted).await;
@@ -296,6 +307,8 @@ pub(super) async fn serving_providers(
         // The marks of strangers must not leave a tenant without a provider.
         found = wanted.search_among(client, &eligible).await;
     }
+
+    // Refuse the order if nobody can serve it.
     let Found { serving, left_out, .. } = found;
     if serving.is_empty() && (left_out.0.len() == eligible.len() || !wanted.needs_statement()) {
         return Err(left_out.refusal());
@@ -306,6 +319,8 @@ pub(super) async fn serving_providers(
         return Err(Error::new(ErrorKind::NoMatch, format!("no provider that may bid {lacking}"))
             .hint("nothing was sent; `iono market --json` shows each provider's features"));
     }
+
+    // Make the order's list. `others` are the providers that could bid now, and must not.
     if screening.needs_allow_list {
         return Ok(allow_best(serving));
     }
@@ -333,7 +348,8 @@ async fn ask(
     (provider.id, info.await.map(|info| ProviderOffer::read(&info)))
 }
 
-/// The filter that keeps the others out, and lets as many as possible bid.
+/// The filter that keeps `others` out, and lets as many as possible bid. It denies them if they fit into a list, and
+/// else allows only the best of `serving`.
 fn narrow(filter: &ProviderFilter, serving: Vec<u32>, mut others: Vec<u32>) -> ProviderFilter {
     if others.is_empty() {
         return filter.clone();
@@ -345,8 +361,9 @@ fn narrow(filter: &ProviderFilter, serving: Vec<u32>, mut others: Vec<u32>) -> P
     allow_best(serving)
 }
 
-/// A provider that cannot bid now could change that while the order is open. But it must not force a list of allowed
-/// providers, or a few marked ones without stake would limit every order of the market to eight bidders.
+/// Also keeps out the `unwanted` providers that cannot bid now, since they could change that while the order is open.
+/// They only get the places that a list of denied providers has left, and never force a list of allowed ones. Otherwise
+/// a few providers with marks of false ends and without stake would limit every order of the market to eight bidders.
 fn deny_in_spare_places(filter: ProviderFilter, unwanted: &[u32]) -> ProviderFilter {
     if unwanted.is_empty() {
         return filter;

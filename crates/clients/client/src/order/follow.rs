@@ -2,8 +2,9 @@
 //! client sends `resolve` itself, which anyone may. It also sends `expire` when the provider misses its
 //! confirmation.
 //!
-//! Two reads need not see the same state. Anvil answers a call at block N from the state of N + 1 if it mines that block
-//! meanwhile, and the next call at N correctly. So a lease that is missing after its match shows no re-org.
+//! Two reads need not see the same state. Anvil answers a call at block N from the state of N + 1 if it mines that
+//! block meanwhile, and the next call at N correctly. So an order can read as matched while its lease seems to be
+//! missing. That is no sign of a re-org, and the client reads again.
 
 use std::time::{Duration, Instant};
 
@@ -63,7 +64,8 @@ impl PendingOrder {
         Ok((order_words, words))
     }
 
-    /// Reads go to the newest block whose number the RPC has named. What was just seen may be from a later one.
+    /// Lets later reads see the chain's newest block. The client reads state at the newest block number that the RPC
+    /// has named, and the match that it has just seen may be from a later block.
     pub(super) async fn catch_up(&self) -> Result<()> {
         self.client.chain().block_number().await.map(drop)
     }
@@ -151,6 +153,7 @@ impl PendingOrder {
                 Some(LeaseState::Pending) => {}
                 Some(LeaseState::None) | None => return Err(not_found("lease", lease)),
             }
+            // The `end` of a pending lease is the deadline for its confirmation.
             self.client.emit(Event::Confirming { provider, seconds_left: words.end.saturating_sub(now) });
             if now > words.end + EXPIRE_GRACE.as_secs() {
                 self.expire(lease).await?;

@@ -1,5 +1,5 @@
-//! Decides whether an order's private images are uploaded. A provider that takes no uploads may still have such an
-//! image from its owner, so the image keeps its name if no other provider could bid.
+//! Decides whether an order's private images are uploaded from this machine. If no provider that may bid takes uploads,
+//! the manifest names such an image as it is, since the provider's owner may have put it there.
 
 use iono_error::Result;
 use iono_reader::providers::Provider;

@@ -114,11 +114,17 @@ impl Client {
         let chain = self.chain();
         let tokens = self.tokens_at_feed_prices().await?;
         let account = self.account().await?.address();
+
+        // Complete the options and the manifest: the limits of a spending key, a renewal's period, and images to
+        // upload.
         let key = self.key_for(options).await?;
         let options = &Box::pin(self.fit_options(manifest, options, &tokens, key.as_ref())).await?;
         let manifest = &self.with_own_images(manifest, options).await?;
         let mut deployment = manifest.ordered_for(options.price.duration).deployable(self)?;
         deployment.verified |= options.verified;
+
+        // Narrow down who may bid: by the tenant's choice, by what others have found about providers (the screening),
+        // by free addresses, and by the features that the manifest and its images need.
         let filter = match &options.providers {
             ProviderFilter::Anyone => ProviderFilter::from_names(chain, &deployment.providers).await?,
             listed => listed.clone(),
@@ -142,7 +148,8 @@ impl Client {
         };
         let open_draft = draft_for(filter)?;
         let images = ImageNeeds::of(self, manifest, &deployment).await;
-        // A provider that the tenant has chosen may hold an image that its registry has not.
+        // The check is skipped if the tenant names the providers, since these may hold an image that no registry has.
+        // The images of a prepared manifest were settled when it was prepared.
         if !names_providers && !manifest.is_prepared() {
             Box::pin(images.require_in_registries(self, manifest, &deployment)).await?;
         }
@@ -154,6 +161,8 @@ impl Client {
         for note in &draft.notes {
             self.emit(note.clone());
         }
+
+        // Make the record, by whose salted hash the order can be found again.
         let salted = manifest.with_new_salt(&deployment)?;
         for image in own::used_by(salted.manifest()) {
             Box::pin(own::require(self, image)).await?;
@@ -161,6 +170,7 @@ impl Client {
         let record = DeploymentRecord::new(chain, account, &salted, deployment.name.as_deref())?;
 
         self.report_unfinished().await?;
+        // A keeper may choose one provider for a direct order. An auction needs at least one provider that can take it.
         let booking = match policy {
             Some(policy) => Box::pin(direct::narrow(self, policy, &mut draft, &wanted, &screening)).await?,
             None => None,
@@ -168,6 +178,8 @@ impl Client {
         if booking.is_none() {
             require_provider(chain, &draft, !self.is_public_only()).await?;
         }
+
+        // Choose who pays, and send the order.
         let payer = match key {
             Some(key) => Payer::Key(Box::new(key)),
             None if self.renewal_plan.is_some() => {
@@ -188,7 +200,8 @@ impl Client {
 /// How far the attempts to send an order have come.
 #[derive(Debug, Default)]
 struct Progress {
-    /// Whether the order was given to the account. An RPC can refuse a transaction and still forward it.
+    /// Whether the order was handed to the account for signing and sending. From then on it may exist despite a
+    /// failure, since an RPC can refuse a transaction and still forward it.
     is_offered: bool,
     /// The nonce with which it was last sent.
     nonce: Option<Nonce>,
@@ -206,7 +219,8 @@ impl PendingOrder {
         }
         let mut progress = Progress::default();
         let placed = self.send_until_placed(draft, &cost, payer, &mut progress).await;
-        // A refused order cannot be resumed. One that was sent may be mined later, also after a revert and a re-org.
+        // The record is removed only if the order was refused before it was sent, so that nothing is left to resume. An
+        // order that was sent may still be mined, even after a revert, if a re-org follows.
         if progress.nonce.is_none()
             && placed.as_ref().is_err_and(|failure| {
                 matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined)
@@ -276,8 +290,9 @@ impl PendingOrder {
         }
     }
 
-    /// Waits for pending transactions of this key; returns whether there were any. Base shows none, since its `pending`
-    /// is its newest block. It mines them within the time of these requests, so the balances show them instead.
+    /// Waits for pending transactions of this key; returns whether there were any. On Base it never sees any, since the
+    /// tag `pending` means the newest block there. But Base mines them while these requests last, so the caller notices
+    /// them by the changed balances.
     async fn wait_for_pending(&self) -> Result<bool> {
         let (rpc, account) = (&self.client.chain().rpc, self.record.account);
         let until = Instant::now() + PENDING_TIMEOUT;

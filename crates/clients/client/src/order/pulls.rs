@@ -1,4 +1,7 @@
 //! Weighs the rent that a tenant pays while its images are pulled against the price of a provider that has them ready.
+//!
+//! To *pull* is to download and unpack an image. The lease is billed meanwhile, so a pull of six minutes adds a tenth
+//! to the price of an hour's use.
 
 #[cfg(test)]
 mod tests;
@@ -77,7 +80,9 @@ pub(super) fn best_rival(offers: &[WeighedOffer]) -> Option<WeighedOffer> {
 }
 
 impl WeighedOffer {
-    /// Ready images make up for a higher price, but not for a worse record.
+    /// Whether the order should go to this provider, and not to the rival that would win an auction. It has to be
+    /// cheaper once the pulls are counted, and must not score lower: ready images make up for a higher rent, but not
+    /// for a worse record.
     pub(super) fn is_preferred_to(&self, rival: &Self) -> bool {
         self.has_images_ready
             && self.dollars_per_hour < rival.dollars_per_hour

@@ -48,6 +48,8 @@ impl Client {
             return Ok(price);
         }
 
+        // The user has named no period. The default depends on the order's highest price, so that is first bounded by
+        // what providers publish.
         let mut median = None;
         // A gateway publishes neither the prices of its light nodes nor their share, which multiplies the gas in its bid.
         let has_listed_prices = manifest.parse()?.mode != Mode::Fizz;
@@ -62,6 +64,9 @@ impl Client {
             }
             None => draft.rate,
         };
+
+        // Choose the period by that price and the key's daily limit. The highest price is then computed again for this
+        // period, since the share of the provider's gas depends on it.
         let rate = highest_rate(DEFAULT_DURATION).min(limits.max_rate.unwrap_or(Rate::MAX));
         let pricing = pricing_of(&draft, &draft.cost(self.chain()).await?);
         let seconds_in_limit = pricing.affordable_seconds(limits.daily, rate);
@@ -93,6 +98,8 @@ fn require_renewals(plan: &RenewalPlan, period_seconds: u32) -> Result<()> {
 }
 
 impl PendingOrder {
+    /// Marks the new lease as renewing, if a plan asks for that, and funds the renewals. A resumed deployment may have
+    /// the mark already. The lease is closed if it has to renew, and its provider says that it does not do that.
     pub(super) async fn set_up_renewal(&mut self, words: &LeaseWords) -> Result<()> {
         if self.renewal_plan.is_none() && !self.client.renewable_only {
             return Ok(());

@@ -60,6 +60,8 @@ impl Client {
         let mut all = Provider::all(self.chain()).await?;
         let (eligible_now, _) = eligible_providers(&all, &draft);
         let free_on_chain: BTreeSet<u32> = eligible_now.iter().map(|provider| provider.id).collect();
+
+        // Check the providers again as if they had no leases.
         for provider in &mut all {
             provider.profile.free_units = provider.profile.total_units;
             provider.profile.free_gpus = provider.gpus().into();

@@ -40,18 +40,21 @@ impl PendingOrder {
         self.receipts.extend(self.client.lease(self.id).allow_completion(manifest).await?);
         let upload_started = Instant::now();
         send_images(&self.client, remote, manifest).await?;
-        // The time limit is meant for the provider, and not for the tenant's line.
+        // The timeout limits the wait for the provider, so the time of the tenant's own upload does not count.
         self.timeout = self.timeout.saturating_add(upload_started.elapsed());
         self.client.emit(Event::SendingManifest);
         let started = Instant::now();
         put_manifest(remote, manifest).await?;
         self.seconds.manifest = self.elapsed_seconds();
         self.client.emit(Event::ManifestSent);
+
+        // Poll the provider until the workload is ready. `answered` is set once the first URL has answered.
         let mut answered = false;
         let mut restorer = self.client.restorer.clone();
         let mut problems = ProblemTracker::new(manifest.manifest());
         loop {
             let status = self.poll_status(remote, manifest).await?;
+            // A workload that runs once may have ended before it was ever seen ready.
             if status.is_none() && self.has_completed(manifest).await?
                 || status.as_ref().is_some_and(|status| completion::has_exited(manifest, status))
             {
@@ -59,6 +62,7 @@ impl PendingOrder {
                 return Ok(WorkloadEndpoints::from_services(&[]));
             }
             if let Some(status) = status {
+                // Restore the volumes, at most once, if the lease waits for that. This time does not count either.
                 if awaits_restore(&status.services)
                     && let Some(source) = restore_source(&manifest.manifest().services)
                     && let Some(restorer) = restorer.take()
@@ -73,6 +77,9 @@ impl PendingOrder {
                 {
                     return Err(failure);
                 }
+
+                // The workload is ready when all replicas are, and its URLs answer. The provider chooses the URLs, so a
+                // client that may only connect to public addresses does not try them.
                 let endpoints = WorkloadEndpoints::from_services(&status.services);
                 let may_probe = !self.client.is_public_only();
                 if may_probe

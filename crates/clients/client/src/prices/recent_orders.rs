@@ -18,11 +18,12 @@ const PAGE: u64 = 1_000;
 /// Largest numbers of orders and bids that are read.
 const MAX_ORDERS: u64 = 3_000;
 const MAX_BIDS: u32 = 5_000;
-/// Ranges of logs that the sizes of orders may take.
+/// Largest number of block ranges whose logs are requested for the sizes of the orders.
 const MAX_RANGES: u64 = 6;
 /// A chain is fast if its blocks are at most this far apart. Daemons use the same limit.
 const FAST_BLOCK_TIME: Duration = Duration::from_millis(600);
-/// The time that each block of an option stands for on a fast chain.
+/// Callers say in blocks how far back orders count as recent. On a fast chain that would be a very short time, so there
+/// each such block stands for this time.
 const STANDARD_BLOCK_TIME: Duration = Duration::from_secs(2);
 /// Timestamps are whole seconds, so a shorter span does not tell the time between blocks.
 const MIN_MEASURED_SPAN: Duration = Duration::from_secs(60);
@@ -52,7 +53,9 @@ impl RecentOrders {
             async { chain.tokens().termsWord().call().await.or_call("cannot read the market's terms") };
         let ((head, now), count, terms) =
             tokio::try_join!(chain.head(), order_count(chain, BlockId::latest()), terms)?;
-        // An order from before a change of this term has another block; it may then be left out.
+        // An order's words have only the block in which bidding ends, so its own block is found by subtracting the
+        // length of bidding. If governance has changed that length since, the block is wrong, and the order may be left
+        // out.
         let bid_blocks = u64::from(TermsWord::read([terms]).bid_blocks);
         let block_of = |words: &OrderWords| words.close_block.saturating_sub(bid_blocks).min(head);
         let from = first_recent_block(chain, (head, now), blocks).await;

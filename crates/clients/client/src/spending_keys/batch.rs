@@ -80,8 +80,9 @@ impl<'a> KeyBatch<'a> {
 
     /// Revokes the key, and returns what it holds to its owner.
     ///
-    /// A batch fails as a whole, and a withdrawal fails if the signer has spent anything since it was written. So the first
-    /// batch only revokes, and a later one empties the key. Otherwise a thief could keep his rights by using them.
+    /// A batch fails as a whole, and its withdrawal fails if the signer has spent anything since the batch was written.
+    /// A thief could thus block a batch that does both, just by spending. So the first batch only revokes, and a later
+    /// one empties the key.
     pub async fn revoke(&mut self, closes_leases: bool) -> Result<()> {
         let state = self.key.info().await?;
         if state.signer.is_some() {

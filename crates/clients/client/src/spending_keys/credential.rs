@@ -47,8 +47,9 @@ impl SpendingKey {
 }
 
 impl Credential {
-    /// The same secret without its wallet, so that nobody can rent with it yet. A key that is only foreseen may get another
-    /// wallet, and a stranger who gets this one could read the secrets of the signer's leases.
+    /// The same secret without its wallet, so that nobody can rent with it yet. This is for a key whose creation is
+    /// still to be signed, so that its wallet's number is only a prediction. A stranger may get that number first, and
+    /// could then read the secrets of the leases that the signer orders from it.
     #[must_use]
     pub fn unconfirmed(self) -> Self {
         Self { wallet: NO_WALLET, ..self }
@@ -124,8 +125,8 @@ impl fmt::Debug for Credential {
 }
 
 impl Client {
-    /// The cache that the signers of the account's keys should use on this machine. It is the account's own, in which its
-    /// costs find the signers' transactions.
+    /// The cache folder that the signers of the account's spending keys should use on this machine. It is the account's
+    /// own, so that the report of the account's costs finds the signers' transactions there.
     pub fn signers_cache(&self) -> Option<&Path> {
         self.cache()
     }

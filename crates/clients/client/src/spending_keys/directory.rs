@@ -116,8 +116,9 @@ impl Client {
         Ok(holds_wallet.then(|| SpendingKey { client: self.clone(), facts }))
     }
 
-    /// The key of the client's own choice of a wallet. Anybody can name the account as the signer of a key, and could
-    /// then read the secrets of its leases, so no other owner's key is used without such a choice.
+    /// The spending key of the wallet that the user has chosen for this client, if any. Anybody can create a key with
+    /// this account as its signer, and could read the secrets of the leases that are ordered with it. So a key of
+    /// another owner is used only after such a choice.
     pub async fn chosen_spending_key(&self) -> Result<Option<SpendingKey>> {
         match self.wallet(None) {
             Some(wallet) => self.spending_key_of(wallet).await,
@@ -234,7 +235,8 @@ pub(crate) async fn wallets_open_to(chain: &Chain, account: Address) -> Result<V
     if ask(chain, keyOfCall { wallet: U256::ZERO }).await?.is_none() {
         return Ok(Vec::new());
     }
-    // A key makes both its delegates. The time 0 includes the grants that have expired.
+    // A key makes both its owner and its signer delegates of its wallet. The time 0 includes the grants that have
+    // expired.
     let wallets: Vec<u64> =
         delegated_to(chain, account, 0).await?.into_iter().map(|(wallet, _)| wallet).collect();
     let calls = wallets.iter().map(|wallet| keyOfCall { wallet: U256::from(*wallet) }).collect();

@@ -25,7 +25,8 @@ const ALLOWANCE_DIGITS: usize = 2;
 const TRANSFER_RESERVE_MULTIPLE: u64 = 3;
 /// The most bytes of a transfer, for the fee that a rollup takes for publishing it.
 const TRANSFER_BYTES: usize = 200;
-/// The RPC names the fee, and must not be able to move all of an owner's money to a signer.
+/// Unless it names a sum, an owner gives a signer at most its balance divided by this. The allowance follows from the
+/// fee that the RPC reports, and a false fee must not move all of the owner's money to a signer.
 const MAX_ALLOWANCE_SHARE: u64 = 4;
 
 impl Client {

@@ -63,7 +63,8 @@ impl GasBalance {
         times(&GasPayment::Ether, self.money.wei).saturating_add(with_paymaster)
     }
 
-    /// What transactions cost at the present price, in what it would pay an order with.
+    /// What transactions cost at the present price: in ether if the account has enough of it for a lease, and else in
+    /// what it pays without ether.
     pub fn cost_of(&self, costs: GasCosts, transactions: GasUse) -> Gas {
         let has_ether = self.money.wei >= costs.required_wei(LEASE_GAS);
         let payment = if has_ether { &GasPayment::Ether } else { &self.without_ether };
@@ -80,7 +81,8 @@ impl GasBalance {
     }
 }
 
-/// An account has to hold more than a transaction will cost, since its sender offers more than the present price.
+/// How many times the balance `held` pays the `expected` cost. It is 0 below `required`, which is more than that cost,
+/// since a transaction offers a higher fee than the present one and the account must be able to cover it.
 fn times_paid(held: U256, required: U256, expected: U256) -> u64 {
     if held < required {
         return 0;

@@ -70,7 +70,8 @@ impl GasMoney {
         self.tokens.as_ref().map_or(U256::ZERO, |tokens| tokens.units)
     }
 
-    /// The symbol of the token in which more of it would be given. It is `None` for a sum that is kept in ether.
+    /// The symbol of the token, if that is what this sum pays gas with, so that a refill should be in it too. `None` if
+    /// the sum has ether and no tokens, or can have no tokens.
     pub fn token_in_use(&self) -> Option<&str> {
         let tokens = self.tokens.as_ref().filter(|tokens| self.wei.is_zero() || !tokens.units.is_zero())?;
         Some(&tokens.symbol)

@@ -1,4 +1,8 @@
 //! Named lists of a spending key's orders, in each of which only one program may order.
+//!
+//! A service's controller finds its leases in such a *group*. It first *claims* the group, by storing a value of its
+//! own in the key's contract. Each order in the group has to name the latest such value, so a controller that another
+//! one has replaced can order no more.
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::ISpendingKey::{self, claimGroupCall, groupsCall, ordersOfCall};
@@ -81,7 +85,8 @@ impl SpendingKey {
     }
 }
 
-/// An empty list in its place would tell a controller that it has no replicas.
+/// The error for an RPC that does not give a list. Returning an empty list would tell a controller that it has no
+/// replicas.
 fn unlisted() -> Error {
     Error::new(ErrorKind::Rpc, "the RPC does not give a spending key's groups")
         .hint("try again, or name another --rpc")

@@ -1,5 +1,10 @@
-//! Which marks of false ends bind an account's orders. The market records a mark under the owner of the lease's wallet,
-//! which may be a spending key. Whoever has stolen that key must not choose the providers of anybody else.
+//! Decides which providers an account's orders leave out because it has marked them. A *mark of a false end* says that
+//! a provider lied about why a lease ended.
+//!
+//! The market records a mark under the owner of the lease's wallet, which may be a spending key. Whoever has stolen a
+//! signer's secret can mark through that key, and must not thereby choose the providers of the key's owner or of other
+//! signers. So a key's mark counts only if it was made by the account that orders, or by the owner of the key that
+//! pays.
 
 use std::collections::BTreeSet;
 

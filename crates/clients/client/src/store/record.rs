@@ -62,7 +62,7 @@ impl DeploymentRecord {
 
     /// Whether another process is still working on it.
     pub(crate) fn is_in_progress(&self) -> bool {
-        // In a container, an earlier process may have had this one's id.
+        // This process's own id does not count: in a container, an earlier process that died may have had the same one.
         let other = self.process.filter(|id| *id != std::process::id());
         let Some(id) = other.and_then(|id| i32::try_from(id).ok()).filter(|id| *id > 0) else { return false };
         // After a reboot, another program may have the id; only Linux tells which one.

@@ -16,7 +16,8 @@ use super::source::{self, Entry, FolderHeaders};
 use super::transfer::{PIECE_BYTES, Transfer, content_id};
 use crate::event::Event;
 
-/// Files of this size can be continued. That costs several requests.
+/// From this size on a file is sent by itself, so that its upload can continue after an interruption. That takes
+/// several requests for each file, which is why smaller ones share an archive.
 const LARGE_FILE_BYTES: u64 = 16 << 20;
 const MAX_ARCHIVE_BYTES: u64 = 256 << 20;
 const MAX_ARCHIVE_ENTRIES: usize = 10_000;
@@ -51,6 +52,7 @@ pub(super) async fn run(
     Ok(())
 }
 
+/// Packs the entries while it sends them. A retry begins again with the archive's first byte.
 async fn send_archive(transfer: &mut Transfer<'_>, entries: Arc<[Entry]>, folder: &FilePath) -> Result<()> {
     let start = transfer.position.get();
     loop {
@@ -69,13 +71,14 @@ async fn send_archive(transfer: &mut Transfer<'_>, entries: Arc<[Entry]>, folder
             (Err(local), Err(error)) if local.kind() == io::ErrorKind::BrokenPipe => {
                 transfer.retry(REFUSED, error).await?
             }
-            // The provider only knows that the archive ends early.
+            // A local file could not be read. The provider's error would only say that the archive ends early.
             (Err(local), _) => return Err(local).or_fail(ErrorKind::Failed, UNREADABLE),
         }
     }
 }
 
-/// Returns `false` if the file has to go in an archive.
+/// Sends one large file, from the offset that the provider has reached. Returns `false` if the container's image lacks
+/// the programs for that, so that the file has to go in an archive.
 async fn send_file(
     transfer: &mut Transfer<'_>,
     entry: &Entry,
@@ -106,6 +109,7 @@ async fn send_file(
                 continue;
             }
         };
+        // An earlier run of this copy has sent this version of the file, and it is still there with that size and time.
         if state.destination_matches && journal.entries().contains(&done) {
             break;
         }

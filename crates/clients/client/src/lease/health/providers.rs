@@ -7,7 +7,7 @@ use iono_time::DAY;
 
 use super::{LeaseHealth, date};
 
-/// Further leases are only counted.
+/// Largest number of leases that a finding names. It only counts the others.
 const MAX_NAMED_LEASES: usize = 5;
 
 impl LeaseHealth {
@@ -38,7 +38,7 @@ fn silence(about: &About, leases: &[&LeaseHealth]) -> Option<Finding> {
     let text =
         format!("it does not answer for {}: {}", name_all(&unanswered), first.provider_error.as_ref()?);
     let remedy = match &first.replica_of {
-        // A close could give up the only copy of the service's latest writes.
+        // A replica gets no advice to close it, since it may hold the only copy of its service's latest writes.
         Some(service) => format!(
             "The replica is billed meanwhile; `iono service status {service}` shows what its controller does about it"
         ),
@@ -58,6 +58,7 @@ fn notice(about: &About, leases: &[&LeaseHealth]) -> Option<Finding> {
     let (notice, now) = leases.iter().find_map(|lease| Some((lease.notice?, lease.now())))?;
     let first_end = leases.iter().map(|lease| lease.ends_at).min()?;
     let names = name_all(leases);
+    // Short maintenance that is over before any of the leases ends is no reason to move.
     if let Some((start, end)) = notice.maintenance_at.zip(notice.end_to_wait_for(first_end)) {
         let text = format!(
             "it expects to be down from {} to {}, and {names} will then go on",
@@ -78,7 +79,8 @@ fn notice(about: &About, leases: &[&LeaseHealth]) -> Option<Finding> {
     let remedy = "Copy your data with `iono cp`, and deploy at another provider";
     let finding = about.finding(Kind::Notice, "notice", text, remedy);
     let Some(maintenance_at) = notice.maintenance_at else { return Some(finding) };
-    // A time is news even if it is far away.
+    // A notice with a time gets a higher level than one without. So it is reported again when the provider names a
+    // time, even if that is far away.
     let finding = finding.worse_by(1).with_deadline(maintenance_at, now);
     Some(finding.critical_if(maintenance_at.saturating_sub(now) < DAY))
 }

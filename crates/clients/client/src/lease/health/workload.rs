@@ -17,7 +17,7 @@ impl LeaseHealth {
     pub(super) fn crash(&self) -> Option<Finding> {
         let warning = self.services.iter().find_map(|service| service.crash_warning.as_ref());
         let text = match warning {
-            // It has the last exit, and says when the provider closes the lease.
+            // The provider's warning names the last exit, and says when the provider will close the lease.
             Some(warning) => warning.message.clone(),
             None => {
                 let (service, exit) = self.last_crash().filter(|_| self.crashing_since.is_some())?;
@@ -31,7 +31,8 @@ impl LeaseHealth {
         let id = self.id;
         let remedy = format!("`iono logs {id}` and `iono events {id}` may show why");
         let finding = self.finding(Kind::Crash, "crash", text, remedy).critical_if(warning.is_some());
-        // A later series has a higher level, so it is reported even if no look fell between the two.
+        // The time at which the crashes began serves as the level. So a later series of crashes has a higher level and
+        // is reported again, even if the lease was never seen healthy between the two.
         Some(finding.worse_by(self.crashing_since.unwrap_or(0)))
     }
 
@@ -44,7 +45,7 @@ impl LeaseHealth {
         let remedy =
             "What was written after that is lost; check the data, or restore a newer copy of your own";
         let finding = self.finding(Kind::Restored, "restored", text, remedy.to_owned());
-        // The restore of a later backup is reported again.
+        // The backup's time serves as the level, so that the restore of a later backup is reported again.
         Some(finding.worse_by(restored_to).with_severity(Severity::Critical))
     }
 
