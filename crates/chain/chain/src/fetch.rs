@@ -255,6 +255,7 @@ mod tests {
     use std::assert_matches;
 
     use iono_database::BlockRef;
+    use iono_time::Timestamp;
 
     use super::*;
 
@@ -262,8 +263,13 @@ mod tests {
     fn range(from: u64, number: u8, fork: u8) -> FetchedRange {
         let hash = |number: u8| B256::right_padding_from(&[fork, number]);
         let block = BlockRef { number: number.into(), hash: hash(number) };
-        let header =
-            BlockHeader { block, parent: hash(number - 1), timestamp: 0, base_fee: None, bloom: None };
+        let header = BlockHeader {
+            block,
+            parent: hash(number - 1),
+            timestamp: Timestamp::EPOCH,
+            base_fee: None,
+            bloom: None,
+        };
         FetchedRange { from, blocks: vec![header], logs: Vec::new() }
     }
 

@@ -440,12 +440,11 @@ impl Follower {
     /// An update without blocks after a start at the head, so that the caller knows at once that it has caught up.
     fn first_caught_up(&mut self, head: BlockHeader) -> Option<Update> {
         let to = self.cursor.filter(|cursor| *cursor == head.block && !self.reported_head)?;
-        let (timestamp, head) = (head.timestamp, head.block.number);
         Some(Update::Blocks {
             from: to.number + 1,
             to,
-            timestamp,
-            head,
+            timestamp: head.timestamp.as_secs(),
+            head: head.block.number,
             logs: Vec::new(),
             blocks: Vec::new(),
         })
@@ -481,7 +480,7 @@ fn to_update(fetched: FetchedRange, head: u64) -> Result<Update, FollowError> {
     Ok(Update::Blocks {
         from: fetched.from,
         to: last.block,
-        timestamp: last.timestamp,
+        timestamp: last.timestamp.as_secs(),
         head,
         blocks: fetched.blocks.iter().map(|head| head.block).collect(),
         logs: fetched.logs,

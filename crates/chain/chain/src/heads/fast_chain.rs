@@ -4,6 +4,8 @@
 
 use std::time::{Duration, Instant};
 
+use iono_time::Timestamp;
+
 use crate::BlockScale;
 
 /// Chains with longer block times are ordinary ones, whose blocks are read one by one.
@@ -22,7 +24,7 @@ const SLOW_BLOCKS_TO_FORGET: u32 = 256;
 const MAX_SLOW_BLOCKS_AT_ONCE: u32 = 16;
 
 /// The timestamps of the block two stretches before a head, of the block one stretch before it, and of that head.
-pub(super) type History = [u64; 3];
+pub(super) type History = [Timestamp; 3];
 
 #[derive(Debug)]
 pub(super) struct FastChainDetector {
@@ -111,8 +113,8 @@ impl FastChainDetector {
 
 /// The average block time, if both stretches took about as long.
 fn steady_block_time([oldest, middle, newest]: History) -> Option<Duration> {
-    let earlier = Duration::from_secs(middle.checked_sub(oldest)?);
-    let later = Duration::from_secs(newest.checked_sub(middle)?);
+    let earlier = middle.checked_duration_since(oldest)?;
+    let later = newest.checked_duration_since(middle)?;
     agree(earlier, later).then(|| earlier.saturating_add(later) / (2 * STRETCH_BLOCKS))
 }
 
@@ -126,7 +128,7 @@ fn agree(one: Duration, other: Duration) -> bool {
 mod tests {
     use super::*;
 
-    const FAST_HISTORY: History = [1_000, 1_010, 1_020];
+    const FAST_HISTORY: [u64; 3] = [1_000, 1_010, 1_020];
 
     /// A daemon that reads the head twice a second.
     struct Observer {
@@ -143,7 +145,7 @@ mod tests {
             Self { detector, start: Instant::now(), elapsed_ms: 0, head: 500.0, lookups: 0 }
         }
 
-        fn watch(&mut self, seconds: u64, blocks_per_second: f64, history: History) {
+        fn watch(&mut self, seconds: u64, blocks_per_second: f64, history: [u64; 3]) {
             for _ in 0..2 * seconds {
                 self.elapsed_ms += 500;
                 self.head += blocks_per_second / 2.0;
@@ -151,7 +153,7 @@ mod tests {
                 self.detector.record_head(self.head as u64, now);
                 if self.detector.begin_lookup(now) {
                     self.lookups += 1;
-                    self.detector.record_history(history);
+                    self.detector.record_history(history.map(Timestamp::from_secs));
                 }
             }
         }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use alloy::eips::BlockNumberOrTag;
 use alloy::providers::{DynProvider, Provider as _};
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -170,9 +171,10 @@ impl Heads {
         Ok([oldest, middle, head.timestamp])
     }
 
-    async fn timestamp_of(&self, number: u64) -> Result<u64, FetchError> {
+    async fn timestamp_of(&self, number: u64) -> Result<Timestamp, FetchError> {
         let block = self.provider.get_block_by_number(number.into()).await?;
-        Ok(block.ok_or(FetchError::Inconsistent)?.header.timestamp)
+        let header = block.ok_or(FetchError::Inconsistent)?.header;
+        Ok(Timestamp::from_secs(header.timestamp))
     }
 
     /// Waits for a head that is read later than `seen`; it may be the same block. May be cancelled.

@@ -4,12 +4,16 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// The fewest and the most heads from which the block time is computed.
-const SAMPLES: (usize, usize) = (4, 9);
+use iono_time::Timestamp;
+
+/// Minimum number of heads from which the block time is computed.
+const MIN_SAMPLES: usize = 4;
+/// Number of the latest heads that are kept.
+const MAX_SAMPLES: usize = 9;
 /// Longer gaps are those of a chain that mines on demand.
-const MAX_BLOCK_SECONDS: u64 = 30;
+const MAX_BLOCK_TIME: Duration = Duration::from_secs(30);
 /// Timestamps that are further apart are not believed.
-const MAX_GAP_SECONDS: u64 = 3_600;
+const MAX_GAP: Duration = Duration::from_hours(1);
 /// A poll is earlier than the last by this part of the fixed interval. So about one in this many finds no new block.
 const ADVANCE_DIVISOR: u32 = 10;
 /// After more polls in a row that found a new block, the polls are late and advance faster.
@@ -18,8 +22,16 @@ const LATE_AFTER_HITS: u32 = 12;
 #[derive(Debug, Clone, Copy)]
 struct Sample {
     number: u64,
-    timestamp: u64,
+    timestamp: Timestamp,
     seen: Instant,
+}
+
+impl Sample {
+    /// The mean time between the blocks since an earlier head, rounded down to whole seconds.
+    fn block_time_since(&self, earlier: &Self) -> Duration {
+        let elapsed = self.timestamp.saturating_duration_since(earlier.timestamp);
+        Duration::from_secs(elapsed.as_secs() / (self.number - earlier.number))
+    }
 }
 
 #[derive(Debug)]
@@ -49,7 +61,7 @@ impl Pace {
     }
 
     /// Records the head that was requested at `sent`.
-    pub(super) fn record(&mut self, sent: Instant, number: u64, timestamp: u64) {
+    pub(super) fn record(&mut self, sent: Instant, number: u64, timestamp: Timestamp) {
         // The chain was reset, or an endpoint had named a false number.
         if self.samples.front().is_some_and(|oldest| number < oldest.number) {
             self.samples.clear();
@@ -58,7 +70,7 @@ impl Pace {
         if last.is_some_and(|last| number <= last.number) {
             return self.record_miss(sent);
         }
-        if self.samples.len() == SAMPLES.1 {
+        if self.samples.len() == MAX_SAMPLES {
             self.samples.pop_front();
         }
         self.samples.push_back(Sample { number, timestamp, seen: sent });
@@ -67,9 +79,8 @@ impl Pace {
         self.hits = self.hits.saturating_add(1);
         let time = self.block_time.unwrap_or_default();
         // A late block, or a poll that a busy machine has delayed, moves the later polls by one interval at most.
-        let gap = last.map_or(0, |last| timestamp.saturating_sub(last.timestamp).min(MAX_GAP_SECONDS));
-        let latest =
-            self.expected + Duration::from_secs(gap).max(time) + self.poll * u32::from(self.hits == 1);
+        let gap = last.map_or(Duration::ZERO, |last| timestamp.saturating_duration_since(last.timestamp));
+        let latest = self.expected + gap.min(MAX_GAP).max(time) + self.poll * u32::from(self.hits == 1);
         let due = if was_regular { latest.min(sent + time) } else { sent + time };
         let advance = self.poll / if self.hits > LATE_AFTER_HITS { 2 } else { ADVANCE_DIVISOR };
         self.next_poll = (due - advance.min(time)).max(sent + self.poll);
@@ -89,16 +100,17 @@ impl Pace {
 /// The shortest time between two blocks, if at least half of them have it and this machine's clock agrees: test chains
 /// set their timestamps freely.
 fn regular_gap(samples: &[Sample]) -> Option<Duration> {
-    let gap = |pair: &[Sample]| {
-        pair[1].timestamp.saturating_sub(pair[0].timestamp) / (pair[1].number - pair[0].number)
-    };
-    let gaps: Vec<u64> = samples.windows(2).map(gap).collect();
-    let seconds = gaps.iter().copied().min().filter(|seconds| (1..=MAX_BLOCK_SECONDS).contains(seconds))?;
-    let is_usual = 2 * gaps.iter().filter(|gap| **gap == seconds).count() >= gaps.len();
+    let gaps: Vec<Duration> =
+        samples.array_windows().map(|[earlier, later]| later.block_time_since(earlier)).collect();
+    let shortest = gaps.iter().copied().min()?;
+    if samples.len() < MIN_SAMPLES || shortest.is_zero() || shortest > MAX_BLOCK_TIME {
+        return None;
+    }
+    let is_usual = 2 * gaps.iter().filter(|gap| **gap == shortest).count() >= gaps.len();
     let (first, last) = (samples.first()?, samples.last()?);
-    let by_timestamps = Duration::from_secs(seconds.saturating_mul(last.number - first.number));
+    let by_timestamps = Duration::from_secs(shortest.as_secs().saturating_mul(last.number - first.number));
     let is_real = last.seen.saturating_duration_since(first.seen) >= by_timestamps / 4 * 3;
-    (samples.len() >= SAMPLES.0 && is_usual && is_real).then_some(Duration::from_secs(seconds))
+    (is_usual && is_real).then_some(shortest)
 }
 
 #[cfg(test)]
@@ -119,7 +131,8 @@ mod tests {
             let arrived = blocks.partition_point(|(_, arrival)| *arrival <= now);
             let new = &blocks[delays.len()..arrived];
             delays.extend(new.iter().map(|(_, arrival)| now - arrival));
-            pace.record(sent, arrived as u64, arrived.checked_sub(1).map_or(0, |last| blocks[last].0));
+            let timestamp = arrived.checked_sub(1).map_or(0, |last| blocks[last].0);
+            pace.record(sent, arrived as u64, Timestamp::from_secs(timestamp));
             polls += 1;
         }
         let mean = delays.iter().sum::<u64>() / delays.len() as u64;

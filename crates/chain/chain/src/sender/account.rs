@@ -13,7 +13,7 @@ use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolError as _;
 use alloy::transports::{RpcError, TransportError};
 use iono_bindings::{DecodedRevert, revert_from_rpc};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::fees::Fees;
 use super::gas::Guarded_TooLittleGas;
@@ -129,7 +129,7 @@ impl Account {
         fees: Fees,
     ) -> Result<Bytes, alloy::signers::Error> {
         let mut attempt =
-            Attempt { hash: B256::ZERO, gas, max_fee: fees.max_fee, tip: fees.tip, at: unix_now() };
+            Attempt { hash: B256::ZERO, gas, max_fee: fees.max_fee, tip: fees.tip, at: Timestamp::now() };
         let (hash, raw) = self.sign(job, nonce, &attempt)?;
         attempt.hash = hash;
         job.attempts.push(attempt);

@@ -4,6 +4,7 @@ use alloy::primitives::{Address, B256, Bytes, U256};
 use alloy::rpc::types::TransactionReceipt;
 use iono_bindings::DecodedRevert;
 use iono_database::{Intent, StoreError};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::MinedTransaction;
@@ -42,8 +43,8 @@ pub(crate) struct Attempt {
     pub(crate) max_fee: u128,
     /// The priority fee that the transaction offers, in wei per unit of gas.
     pub(crate) tip: u128,
-    /// When it was signed, in unix seconds.
-    pub(crate) at: u64,
+    /// When it was signed.
+    pub(crate) at: Timestamp,
 }
 
 /// Why the call reverted; it is not sent again.

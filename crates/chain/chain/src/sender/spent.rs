@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use alloy::primitives::{B256, Selector, U256};
 use iono_database::{Change, SharedStore, StoreError};
-use iono_time::DAY;
+use iono_time::{DAY, Timestamp};
 use serde::{Deserialize, Serialize};
 
 const NAMESPACE: &str = "sender";
@@ -41,7 +41,8 @@ pub(super) struct Payment<'a> {
     pub(super) transaction: B256,
     pub(super) call_data: &'a [u8],
     pub(super) wei: U256,
-    pub(super) unix_seconds: u64,
+    /// When its receipt was seen, which decides the day that it counts for.
+    pub(super) seen_at: Timestamp,
 }
 
 impl GasSpent {
@@ -72,7 +73,7 @@ impl GasSpent {
 
     /// Adds a transaction, unless it was counted before.
     pub(super) async fn add(store: &SharedStore, payment: Payment<'_>) -> Result<(), StoreError> {
-        let Payment { transaction, call_data, wei, unix_seconds } = payment;
+        let Payment { transaction, call_data, wei, seen_at } = payment;
         let mut spent = Self::read(store).await?;
         if spent.latest.contains(&transaction) {
             return Ok(());
@@ -82,7 +83,7 @@ impl GasSpent {
         spent.latest.push_front(transaction);
         spent.latest.truncate(REMEMBERED_TRANSACTIONS);
 
-        let day = (unix_seconds / DAY).to_string();
+        let day = (seen_at.as_secs() / DAY).to_string();
         let stored = store.document(DAYS_NAMESPACE, &day).await?;
         let mut of_day: GasOfDay = stored.map(|document| document.parse()).transpose()?.unwrap_or_default();
         let function = Selector::new(call_data.first_chunk().copied().unwrap_or_default());
@@ -104,7 +105,8 @@ mod tests {
         let store = iono_database::connect("sqlite::memory:", "provider").await.unwrap();
         for (transaction, unix_seconds) in [(1, 0), (2, DAY), (1, DAY)] {
             let transaction = B256::with_last_byte(transaction);
-            let payment = Payment { transaction, call_data: &[9; 36], wei: U256::from(7), unix_seconds };
+            let seen_at = Timestamp::from_secs(unix_seconds);
+            let payment = Payment { transaction, call_data: &[9; 36], wei: U256::from(7), seen_at };
             GasSpent::add(&store, payment).await.unwrap();
         }
         let spent = GasSpent::read(&store).await.unwrap();

@@ -15,7 +15,7 @@ use futures::future::{join_all, try_join_all};
 use iono_bindings::revert_from_rpc;
 use iono_database::{Intent, IntentState};
 use iono_telemetry::fail_point;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::{TickError, Worker};
 use crate::sender::account::{Broadcast, Nonces};
@@ -227,7 +227,7 @@ impl Worker {
         }
         tracing::warn!(%address, nonce = gap, "nothing uses this nonce and others wait for it; filling it");
         let body = Job::new(address, Bytes::new()).to_json()?;
-        let key = format!("gap:{gap}:{}", unix_now());
+        let key = format!("gap:{gap}:{}", Timestamp::now());
         let state = IntentState::Queued;
         let filler = Intent { key, sender: address, state, nonce: None, body };
         Ok(self.shared.record(filler).await?)

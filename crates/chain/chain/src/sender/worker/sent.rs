@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use iono_database::{Intent, IntentState};
 use iono_telemetry::fail_point;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::{TickError, Worker};
 use crate::SealedReceipt;
@@ -68,7 +68,8 @@ impl Worker {
             return self.requeue(intent, job).await;
         }
         let Some(last) = job.attempts.last().cloned() else { return self.requeue(intent, job).await };
-        if unix_now().saturating_sub(last.at) >= self.config.bump_after_s {
+        let waited = Timestamp::now().saturating_duration_since(last.at);
+        if waited >= Duration::from_secs(self.config.bump_after_s) {
             let estimate = self.account.fees().await?;
             let paid = Fees { max_fee: last.max_fee, tip: last.tip };
             if let Some(fees) = Fees::replacing(paid, &estimate, &self.config) {
@@ -120,7 +121,7 @@ impl Worker {
             transaction: receipt.transaction_hash,
             call_data: &job.data,
             wei: receipt.cost_wei(),
-            unix_seconds: iono_time::unix_now(),
+            seen_at: Timestamp::now(),
         };
         GasSpent::add(&self.shared.store, payment).await?;
         if !receipt.status() {
