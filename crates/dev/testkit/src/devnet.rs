@@ -198,9 +198,18 @@ impl Devnet {
         to: Address,
         call: impl alloy::sol_types::SolCall,
     ) -> Result<TransactionReceipt> {
+        self.send_encoded(key, to, call.abi_encode()).await
+    }
+
+    /// The part of [`Devnet::send`] that is the same for all calls, and so is not compiled for each of their types.
+    async fn send_encoded(
+        &self,
+        key: &PrivateKeySigner,
+        to: Address,
+        call_data: Vec<u8>,
+    ) -> Result<TransactionReceipt> {
         let provider = self.anvil.signing(key);
-        let request =
-            TransactionRequest::default().from(key.address()).to(to).input(call.abi_encode().into());
+        let request = TransactionRequest::default().from(key.address()).to(to).input(call_data.into());
         let explain = |error| match iono_bindings::revert_from_rpc(&error) {
             Some(explained) => anyhow::anyhow!("{}: {explained}", explained.code),
             None => error.into(),

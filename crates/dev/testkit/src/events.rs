@@ -24,12 +24,13 @@ pub struct MinedEvent<E> {
 /// # Errors
 /// When the chain does not answer.
 pub async fn all<E: SolEvent>(chain: &DynProvider, contract: Address) -> Result<Vec<MinedEvent<E>>> {
-    let filter = Filter::new().address(contract).event_signature(E::SIGNATURE_HASH).from_block(0);
-    let mut found = Vec::new();
-    for log in chain.get_logs(&filter).await? {
-        found.push(mined(chain, log).await?);
+    let mut decoded = Vec::new();
+    for MinedEvent { event, block, gas, transaction } in
+        mined_logs(chain, contract, E::SIGNATURE_HASH).await?
+    {
+        decoded.push(MinedEvent { event: E::decode_log(&event.inner)?.data, block, gas, transaction });
     }
-    Ok(found)
+    Ok(decoded)
 }
 
 /// The newest event of type `E` for which `wanted` is true.
@@ -56,9 +57,16 @@ pub async fn count<E: SolEvent>(chain: &DynProvider, contract: Address, id: U256
     Ok(chain.get_logs(&filter).await?.len())
 }
 
-async fn mined<E: SolEvent>(chain: &DynProvider, log: Log) -> Result<MinedEvent<E>> {
-    let transaction = log.transaction_hash.context("a log without its transaction")?;
-    let receipt = chain.get_transaction_receipt(transaction).await?.context("a log without its receipt")?;
-    let block = receipt.block_number.context("a receipt without its block")?;
-    Ok(MinedEvent { event: E::decode_log(&log.inner)?.data, block, gas: receipt.gas_used, transaction })
+/// The part of [`all`] that is the same for all events, and so is not compiled for each of their types.
+async fn mined_logs(chain: &DynProvider, contract: Address, signature: B256) -> Result<Vec<MinedEvent<Log>>> {
+    let filter = Filter::new().address(contract).event_signature(signature).from_block(0);
+    let mut found = Vec::new();
+    for log in chain.get_logs(&filter).await? {
+        let transaction = log.transaction_hash.context("a log without its transaction")?;
+        let receipt =
+            chain.get_transaction_receipt(transaction).await?.context("a log without its receipt")?;
+        let block = receipt.block_number.context("a receipt without its block")?;
+        found.push(MinedEvent { event: log, block, gas: receipt.gas_used, transaction });
+    }
+    Ok(found)
 }

@@ -80,8 +80,10 @@ use std::time::{Duration, Instant};
 /// Longest time that the harness waits for anything. It only ends a hang, so it is more than a busy machine needs.
 pub const TEST_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// Shortest and longest pause between two checks.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(400));
+/// Shortest pause between two checks of [`eventually`].
+const MIN_PAUSE: Duration = Duration::from_millis(20);
+/// Longest pause between two checks of [`eventually`].
+const MAX_PAUSE: Duration = Duration::from_millis(400);
 
 /// Calls `check` until it returns a value. After `limit` it returns an error that names `what`. The pauses grow with the
 /// wait, since many checks start a process and would take the CPU from what they wait for.
@@ -97,7 +99,14 @@ where
         if let Some(value) = check().await {
             return Ok(value);
         }
-        anyhow::ensure!(start.elapsed() < limit, "{what} did not happen within {limit:?}");
-        tokio::time::sleep((start.elapsed() / 5).clamp(PAUSES.0, PAUSES.1)).await;
+        pause_or_give_up(what, start, limit).await?;
     }
+}
+
+/// The part of [`eventually`] that is the same for all checks, and so is not compiled for each of its many callers.
+async fn pause_or_give_up(what: &str, start: Instant, limit: Duration) -> anyhow::Result<()> {
+    let waited = start.elapsed();
+    anyhow::ensure!(waited < limit, "{what} did not happen within {limit:?}");
+    tokio::time::sleep((waited / 5).clamp(MIN_PAUSE, MAX_PAUSE)).await;
+    Ok(())
 }
