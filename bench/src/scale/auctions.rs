@@ -22,7 +22,7 @@ pub(super) fn closed_orders(count: u64) -> Vec<ClosedOrder> {
     let terms = ScoringTerms { weights: Weights::STANDARD, max_rate: Rate(MAX_RATE), region: Region(0x0503) };
     (1..=count)
         .map(|order| {
-            let mut table = BidTable::new(order, terms);
+            let mut table = BidTable::new(OrderId(order), terms);
             for profile in &profiles {
                 table.place(Bid::pack(profile.0, 0, rng.random_range(1..MAX_RATE)));
             }

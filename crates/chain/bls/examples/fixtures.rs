@@ -2,8 +2,8 @@
 //! `cargo run -p iono-bls --example fixtures > contracts/test/verify/fixtures/blst.json`
 #![allow(clippy::print_stdout)]
 
-use alloy::hex::encode_prefixed;
-use alloy::primitives::keccak256;
+use alloy_primitives::hex::encode_prefixed;
+use alloy_primitives::keccak256;
 use iono_bls::{BlsError, PublicKey, SIGNATURE_DOMAIN, SecretKey, Signature, hash_to_g1};
 use serde_json::{Value, json};
 

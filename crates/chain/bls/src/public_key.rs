@@ -47,6 +47,6 @@ impl PublicKey {
 impl fmt::Debug for PublicKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let start = &self.0.compress()[..8];
-        write!(f, "PublicKey({}…)", alloy::hex::encode(start))
+        write!(f, "PublicKey({}…)", alloy_primitives::hex::encode(start))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use blst::min_sig::SecretKey as BlstSecret;
 use rand::TryRng;
 use rand::rngs::SysRng;

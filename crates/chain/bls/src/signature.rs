@@ -64,7 +64,7 @@ impl Signature {
 impl fmt::Debug for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let start = &self.0.compress()[..8];
-        write!(f, "Signature({}…)", alloy::hex::encode(start))
+        write!(f, "Signature({}…)", alloy_primitives::hex::encode(start))
     }
 }
 

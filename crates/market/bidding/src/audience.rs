@@ -1,6 +1,6 @@
 //! Tells who may bid on an order.
 
-use iono_bindings::{OrderWords, order_flags};
+use iono_words::{OrderWords, order_flags};
 
 /// The providers to which an order is addressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

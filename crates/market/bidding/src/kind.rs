@@ -1,7 +1,7 @@
 //! Sorts orders by which providers can serve them.
 
-use iono_bindings::{OrderWords, order_flags};
 use iono_primitives::{GpuModel, Resources};
+use iono_words::{OrderWords, order_flags};
 
 /// Orders of one kind can be served by about the same providers, so one of them tells how many will bid on the next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]

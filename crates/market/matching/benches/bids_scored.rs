@@ -3,7 +3,7 @@
 
 use std::hint::black_box;
 
-use alloy::primitives::{B256, U256};
+use alloy_primitives::{B256, U256};
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use iono_matching::{Bid, ScoringTerms, Weights, select};
 use iono_primitives::{Rate, Region};
@@ -26,7 +26,7 @@ fn bids_scored(criterion: &mut Criterion) {
     let seed = B256::repeat_byte(42);
     let bids: Vec<Bid> = (1..=BIDS)
         .map(|id| {
-            let noise = alloy::primitives::keccak256(id.to_be_bytes());
+            let noise = alloy_primitives::keccak256(id.to_be_bytes());
             let profile = (U256::from_be_bytes(noise.0) >> 32 << 32) | U256::from(id);
             Bid::pack(profile, 0, (u128::from(id) << 50) % terms.max_rate.0)
         })

@@ -1,7 +1,7 @@
 //! A packed bid, whose fields are read without unpacking the others.
 
-use alloy::primitives::U256;
-use iono_bindings::BidWord;
+use alloy_primitives::U256;
+use iono_words::BidWord;
 
 /// Reads a field of [`BidWord`] that has at most 64 bits.
 macro_rules! field {

@@ -4,10 +4,9 @@
 
 mod reason;
 
-use iono_bindings::words::{order_flags, profile_flags};
-use iono_bindings::{OrderWords, ProfileWord};
 use iono_primitives::attributes::{ORDINAL, VERIFIED_SHIFT};
 use iono_primitives::{Attributes, Region};
+use iono_words::{OrderWords, ProfileWord, order_flags, profile_flags};
 
 pub use reason::{BlockingStatus, Ineligible, MachineKind};
 

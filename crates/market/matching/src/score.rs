@@ -1,6 +1,6 @@
 //! Scores of bids. `Score.sol` defines every component; all divisions round down.
 
-use alloy::primitives::{B256, U256, keccak256};
+use alloy_primitives::{B256, U256, keccak256};
 use iono_primitives::{Rate, Region};
 
 use crate::Bid;

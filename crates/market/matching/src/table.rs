@@ -3,7 +3,8 @@
 //! Nobody can raise the price or lower the score of its own bid, so that nobody can block a slot with an offer
 //! that it later withdraws.
 
-use alloy::primitives::keccak256;
+use alloy_primitives::keccak256;
+use iono_primitives::{OrderId, ProviderId};
 
 use crate::{Bid, ScoringTerms};
 
@@ -25,15 +26,15 @@ pub enum BidOutcome {
     /// The slot was free.
     New,
     /// The new bid replaced the bid of this provider.
-    Replaced(u32),
+    Replaced(ProviderId),
     /// It was rejected: this provider's bid is at least as good, or is the bidder's own and cheaper or better.
-    Outbid(u32),
+    Outbid(ProviderId),
 }
 
 /// The bids of one order.
 #[derive(Debug, Clone)]
 pub struct BidTable {
-    order: u64,
+    order: OrderId,
     terms: ScoringTerms,
     occupancy: u64,
     slots: [Bid; SLOTS],
@@ -42,16 +43,18 @@ pub struct BidTable {
 impl BidTable {
     /// Table of an order without bids.
     #[must_use]
-    pub fn new(order: u64, terms: ScoringTerms) -> Self {
+    pub fn new(order: OrderId, terms: ScoringTerms) -> Self {
         Self { order, terms, occupancy: 0, slots: [Bid::default(); SLOTS] }
     }
 
     /// Places a bid as `OrderBook.placeBid` does, without the check of eligibility.
     pub fn place(&mut self, bid: Bid) -> BidOutcome {
-        let slot = slot_of(self.order, bid.provider());
+        let slot = slot_of(self.order.0, bid.provider());
         let bit = 1 << slot;
         let held = self.slots[slot];
-        let (score, held_score) = (self.terms.static_score(&bid), self.terms.static_score(&held));
+        let holder = ProviderId(held.provider());
+        let score = self.terms.static_score(&bid);
+        let held_score = self.terms.static_score(&held);
         let replaces = if held.provider() == bid.provider() {
             bid.rate() <= held.rate() && score >= held_score
         } else {
@@ -60,9 +63,9 @@ impl BidTable {
         let placed = if self.occupancy & bit == 0 {
             BidOutcome::New
         } else if replaces {
-            BidOutcome::Replaced(held.provider())
+            BidOutcome::Replaced(holder)
         } else {
-            return BidOutcome::Outbid(held.provider());
+            return BidOutcome::Outbid(holder);
         };
         self.occupancy |= bit;
         self.slots[slot] = bid;
@@ -85,7 +88,7 @@ impl BidTable {
 mod tests {
     use std::assert_matches;
 
-    use alloy::primitives::{B256, U256};
+    use alloy_primitives::{B256, U256};
     use iono_primitives::{Rate, Region};
 
     use super::*;
@@ -107,20 +110,24 @@ mod tests {
 
     #[test]
     fn only_a_better_bid_takes_a_slot() {
-        let mut table = BidTable::new(7, terms());
+        let mut table = BidTable::new(OrderId(7), terms());
         let other = neighbour(7, 1);
         assert_eq!(table.place(bid(1, 5_000)), BidOutcome::New);
-        assert_eq!(table.place(bid(other, 5_000)), BidOutcome::Outbid(1));
-        assert_eq!(table.place(bid(other, 4_999)), BidOutcome::Replaced(1));
-        assert_eq!(table.place(bid(other, 5_000)), BidOutcome::Outbid(other), "nobody raises its own bid");
-        assert_eq!(table.place(bid(other, 4_999)), BidOutcome::Replaced(other));
-        assert_eq!(table.place(bid(other, 4_998)), BidOutcome::Replaced(other));
+        assert_eq!(table.place(bid(other, 5_000)), BidOutcome::Outbid(ProviderId(1)));
+        assert_eq!(table.place(bid(other, 4_999)), BidOutcome::Replaced(ProviderId(1)));
+        assert_eq!(
+            table.place(bid(other, 5_000)),
+            BidOutcome::Outbid(ProviderId(other)),
+            "nobody raises its own bid"
+        );
+        assert_eq!(table.place(bid(other, 4_999)), BidOutcome::Replaced(ProviderId(other)));
+        assert_eq!(table.place(bid(other, 4_998)), BidOutcome::Replaced(ProviderId(other)));
         assert_eq!((table.occupancy().count_ones(), table.bids().count()), (1, 1));
     }
 
     #[test]
     fn a_good_bid_replaces_one_of_64_bad_ones() {
-        let mut table = BidTable::new(3, terms());
+        let mut table = BidTable::new(OrderId(3), terms());
         for provider in 1.. {
             table.place(bid(provider, 10_000));
             if table.occupancy() == u64::MAX {

@@ -4,4 +4,3 @@
 
 mod address_book;
 mod errors;
-mod words;

@@ -1,7 +1,6 @@
 //! Test vectors of RFC 9380, the fixtures of the contracts' tests, and invalid points.
 
-use alloy::hex;
-use alloy::primitives::B256;
+use alloy_primitives::{B256, hex};
 use iono_bls::{BlsError, PublicKey, SIGNATURE_DOMAIN, SecretKey, Signature, hash_to_g1};
 use proptest::prelude::*;
 use serde_json::Value;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bidding::{Bidder, Conditions, LostBids, OpenOrder};
-use iono_bindings::BidWord;
 use iono_matching::{Bid, ScoringTerms, Weights};
 use iono_primitives::{OrderId, Rate, Region};
+use iono_words::BidWord;
 use rand::{Rng, RngExt as _};
 
 /// The rate of the median host: $1 an hour.

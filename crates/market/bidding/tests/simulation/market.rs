@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_bidding::{AuctionResult, Audience, BiddingWindow, Conditions, LostBids, OpenOrder, OrderKind};
 use iono_matching::{Bid, BidOutcome, BidTable, select};
 use iono_primitives::OrderId;
@@ -89,9 +89,10 @@ impl Market {
             self.order_count += 1;
             let window =
                 BiddingWindow { created: self.block, close_block: self.block + self.chain.bid_blocks };
-            let table = BidTable::new(self.order_count, TERMS);
+            let id = OrderId(self.order_count);
+            let table = BidTable::new(id, TERMS);
             let order = Order { tenant, window, table, bidders: Vec::new(), best_score: 0 };
-            self.orders.insert(OrderId(self.order_count), order);
+            self.orders.insert(id, order);
         }
     }
 
@@ -107,7 +108,7 @@ impl Market {
             order.best_score = order.best_score.max(self.hosts[host].score);
             match order.table.place(self.hosts[host].bid) {
                 BidOutcome::New => {}
-                BidOutcome::Replaced(provider) => self.release(provider as usize - 1, id),
+                BidOutcome::Replaced(provider) => self.release(provider.0 as usize - 1, id),
                 BidOutcome::Outbid(_) => self.release(host, id),
             }
         }

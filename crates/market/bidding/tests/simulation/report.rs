@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use iono_bindings::{BidWord, OrderWords};
 use iono_matching::Bid;
+use iono_words::{BidWord, OrderWords};
 
 use crate::host::MEDIAN_RATE;
 

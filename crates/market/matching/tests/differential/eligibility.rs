@@ -3,12 +3,11 @@
 
 use std::ops::BitOr;
 
-use alloy::primitives::U256;
-use iono_bindings::words::{order_flags, profile_flags};
-use iono_bindings::{OrderWords, ProfileWord};
+use alloy_primitives::U256;
 use iono_matching::eligibility::{BlockingStatus, Ineligible, MachineKind, why_not};
 use iono_primitives::LightNodeId;
 use iono_primitives::attributes::VERIFIED_SHIFT;
+use iono_words::{OrderWords, ProfileWord, order_flags, profile_flags};
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 

@@ -1,10 +1,10 @@
 //! The order book's code and this crate place and resolve the same random orders and bids. Every slot, winner,
 //! score and forfeit must be the same.
 
-use alloy::primitives::{B256, U256, keccak256};
-use iono_bindings::{BidWord, OrderWords};
+use alloy_primitives::{B256, U256, keccak256};
 use iono_matching::{Bid, BidOutcome, BidTable, ScoringTerms, Weights, select};
-use iono_primitives::{OrderState, Rate, Region, order_flags};
+use iono_primitives::{OrderId, OrderState, Rate, Region, order_flags};
+use iono_words::{BidWord, OrderWords};
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 
@@ -60,7 +60,7 @@ fn record(order: u64, random: &mut StdRng, file: &mut Vec<u8>) {
         if random.random_ratio(1, 50) { random.random_range(64..160) } else { random.random_range(1..8) };
     let providers = if random.random_ratio(1, 4) { 8 } else { u32::MAX };
     put(U256::from(bids));
-    let mut table = BidTable::new(order, terms);
+    let mut table = BidTable::new(OrderId(order), terms);
     for _ in 0..bids {
         let mut profile = U256::from(random.random_range(1..=providers));
         for (offset, width) in [(32, 4), (36, 10), (46, 8), (54, 24), (78, 8), (86, 16), (102, 24)] {

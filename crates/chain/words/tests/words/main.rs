@@ -1,7 +1,7 @@
 //! Packed words keep every bit.
 
-use alloy::primitives::U256;
-use iono_bindings::{BidWord, LeaseWords, OrderWords, ProfileWord, TermsWord, TokenWord};
+use alloy_primitives::U256;
+use iono_words::{BidWord, LeaseWords, OrderWords, ProfileWord, TermsWord, TokenWord};
 use proptest::prelude::*;
 
 fn word() -> impl Strategy<Value = U256> {
