@@ -37,7 +37,7 @@ pub use words::{
 pub mod enums;
 /// One module per interface in `contracts/src/interfaces` (`IOrderBook::placeBidCall`, `IOrderBook::IOrderBookInstance`,
 /// `IOrderBook::IOrderBookEvents`…) and the shared structs beside them. Enums and user-defined value types are the plain
-/// numbers that the ABI carries.
+/// numbers that the ABI carries. The files are divided by subject, and all their items are exported here.
 #[allow(missing_docs, unreachable_pub, clippy::all, clippy::unwrap_used)]
 #[rustfmt::skip]
 mod interfaces;

@@ -1,91 +1,155 @@
-//! The ABIs of the interfaces as input for alloy's `sol!`. A struct that several of them share becomes one Rust type.
+//! Writes the interfaces as input for Alloy's `sol!`, in a module for each subject. A struct that several interfaces
+//! use becomes one Rust type.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use alloy_json_abi::{InternalType, JsonAbi, Param, ToSolConfig};
 use anyhow::{Context as _, Result};
 
-/// One `sol!` block: the shared structs first, then the interfaces that use them.
-pub(crate) fn render(interfaces: BTreeMap<String, JsonAbi>) -> Result<String> {
-    let mut printed = Vec::new();
-    let mut bodies: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (name, mut abi) in interfaces {
-        plain_types(&mut abi);
-        let (structs, rest) = split(&abi.to_sol(&name, Some(ToSolConfig::new().for_sol_macro(true))));
-        for (name, body) in &structs {
-            bodies.entry(name.clone()).or_default().insert(body.clone());
+use crate::solidity::Interface;
+use crate::subjects::{SUBJECTS, Subject};
+
+/// The module of the structs that several subjects use.
+const SHARED: &str = "shared";
+const STRUCT_ATTRIBUTES: &str = "#[derive(serde::Serialize, serde::Deserialize)]";
+
+/// The text of each module by its name. `mod` exports the items of all others.
+pub(crate) fn render(interfaces: &[Interface]) -> Result<BTreeMap<&'static str, String>> {
+    let structs = Structs::collect(interfaces)?;
+    let mut modules = BTreeMap::from([(SHARED, render_shared(&structs)?)]);
+    for subject in SUBJECTS {
+        modules.insert(subject.name, render_subject(subject, interfaces, &structs)?);
+    }
+    let mut root = String::new();
+    for name in modules.keys() {
+        writeln!(root, "mod {name};\npub use {name}::*;")?;
+    }
+    modules.insert("mod", root);
+    Ok(modules)
+}
+
+/// How the interfaces use one name of a struct.
+#[derive(Default)]
+struct Uses<'a> {
+    declarations: BTreeSet<&'a str>,
+    subjects: BTreeSet<&'static str>,
+}
+
+/// Where a struct is defined.
+#[derive(PartialEq)]
+enum Home {
+    /// In each interface that uses it, since they name it alike and mean different things.
+    Interface,
+    /// In the module of the only subject that uses it.
+    Subject(&'static str),
+    /// In the module [`SHARED`].
+    Shared,
+}
+
+impl Uses<'_> {
+    fn home(&self) -> Home {
+        match self.subjects.first() {
+            _ if self.declarations.len() > 1 => Home::Interface,
+            Some(subject) if self.subjects.len() == 1 => Home::Subject(subject),
+            _ => Home::Shared,
         }
-        printed.push((structs, rest));
     }
-    let is_shared = |name: &str| bodies.get(name).is_some_and(|bodies| bodies.len() == 1);
-    let derives = "#[derive(serde::Serialize, serde::Deserialize)]";
-    let mut text = String::from("alloy::sol! {\n#![sol(all_derives)]\n\n");
-    for body in bodies.iter().filter(|(name, _)| is_shared(name)).flat_map(|(_, bodies)| bodies) {
-        writeln!(text, "{derives}\n{body}\n")?;
+}
+
+/// The structs of all interfaces, by their names.
+struct Structs<'a>(BTreeMap<&'a str, Uses<'a>>);
+
+impl<'a> Structs<'a> {
+    fn collect(interfaces: &'a [Interface]) -> Result<Self> {
+        let mut structs: BTreeMap<&str, Uses> = BTreeMap::new();
+        for interface in interfaces {
+            let subject = SUBJECTS
+                .iter()
+                .find(|subject| subject.interfaces.contains(&interface.name.as_str()))
+                .with_context(|| format!("add {} to crates/dev/codegen/src/subjects.rs", interface.name))?;
+            for (name, declaration) in &interface.structs {
+                let uses = structs.entry(name).or_default();
+                uses.declarations.insert(declaration);
+                uses.subjects.insert(subject.name);
+            }
+        }
+        Ok(Self(structs))
     }
-    for (structs, rest) in printed {
-        // What several interfaces name alike and mean differently stays with each of them.
-        let own: Vec<String> = structs
-            .into_iter()
-            .filter(|(name, _)| !is_shared(name))
-            .map(|(_, body)| format!("{derives}\n{body}"))
-            .collect();
-        let (head, members) = rest.split_once("{\n").context("an interface without a body")?;
-        writeln!(text, "#[sol(rpc)]\n{head}{{\n{}{members}\n", own.concat())?;
+
+    fn has_home(&self, name: &str, home: &Home) -> bool {
+        self.0.get(name).is_some_and(|uses| uses.home() == *home)
+    }
+
+    /// The declarations of the structs that meet a condition, sorted by name.
+    fn declarations(&self, condition: impl Fn(&Uses) -> bool) -> Vec<&'a str> {
+        let selected = self.0.values().filter(|uses| condition(uses));
+        selected.flat_map(|uses| uses.declarations.iter().copied()).collect()
+    }
+
+    /// Writes `shared.Quorum` for `Quorum`, wherever Solidity names a shared struct as a type.
+    fn qualify_shared(&self, solidity: &str) -> String {
+        let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
+        let mut qualified = String::new();
+        for word_and_separator in solidity.split_inclusive(is_separator) {
+            let word = word_and_separator.trim_end_matches(is_separator);
+            // An event may have the name of a struct.
+            let names_a_member = word_and_separator.ends_with('(');
+            if !names_a_member && self.has_home(word, &Home::Shared) {
+                qualified.push_str(SHARED);
+                qualified.push('.');
+            }
+            qualified.push_str(word_and_separator);
+        }
+        qualified
+    }
+}
+
+fn render_shared(structs: &Structs) -> Result<String> {
+    let mut text = String::from("//! The structs that several subjects use.\n");
+    writeln!(text, "alloy::sol! {{\n#![sol(all_derives)]")?;
+    for declaration in structs.declarations(|uses| uses.home() == Home::Shared) {
+        writeln!(text, "{STRUCT_ATTRIBUTES}\n{declaration}")?;
     }
     text.push_str("}\n");
     Ok(text)
 }
 
-/// The structs of one printed interface by name, and the rest of it.
-fn split(text: &str) -> (Vec<(String, String)>, String) {
-    let (mut structs, mut rest) = (Vec::new(), String::new());
-    let mut lines = text.lines();
-    while let Some(line) = lines.next() {
-        let Some(head) = line.trim().strip_prefix("struct ") else {
-            rest.push_str(line);
-            rest.push('\n');
-            continue;
-        };
-        let mut body = format!("struct {head}\n");
-        for field in lines.by_ref() {
-            body.push_str(field);
-            body.push('\n');
-            if field.trim() == "}" {
-                break;
-            }
-        }
-        structs.push((head.trim_end_matches(" {").to_owned(), body));
+fn render_subject(subject: &Subject, interfaces: &[Interface], structs: &Structs) -> Result<String> {
+    let mut own_items = String::new();
+    for declaration in structs.declarations(|uses| uses.home() == Home::Subject(subject.name)) {
+        writeln!(own_items, "{STRUCT_ATTRIBUTES}\n{declaration}")?;
     }
-    (structs, rest)
+    for name in subject.interfaces {
+        let interface = interfaces.iter().find(|interface| interface.name == *name);
+        let interface = interface.with_context(|| format!("the contracts have no interface {name}"))?;
+        write_interface(interface, structs, &mut own_items)?;
+    }
+
+    let shared =
+        structs.declarations(|uses| uses.home() == Home::Shared && uses.subjects.contains(subject.name));
+    let mut text = format!("//! {}\n", subject.summary);
+    if !shared.is_empty() {
+        writeln!(text, "use super::{SHARED};")?;
+    }
+    writeln!(text, "alloy::sol! {{\n#![sol(all_derives)]")?;
+    if !shared.is_empty() {
+        writeln!(
+            text,
+            "// The macro needs these fields to compute selectors. The Rust types are those of the module `{SHARED}`."
+        )?;
+        writeln!(text, "#[cfg(false)]\nlibrary {SHARED} {{\n{}}}", shared.concat())?;
+    }
+    writeln!(text, "{}}}", structs.qualify_shared(&own_items))?;
+    Ok(text)
 }
 
-/// Enums and user-defined value types become the numbers they are stored as; `words.rs` and `iono-primitives` give
-/// them their meaning.
-fn plain_types(abi: &mut JsonAbi) {
-    fn plain(internal: &mut Option<InternalType>) {
-        if matches!(internal, Some(InternalType::Enum { .. } | InternalType::Other { .. })) {
-            *internal = None;
+fn write_interface(interface: &Interface, structs: &Structs, text: &mut String) -> Result<()> {
+    writeln!(text, "#[sol(rpc)]\ninterface {} {{", interface.name)?;
+    for (name, declaration) in &interface.structs {
+        if structs.has_home(name, &Home::Interface) {
+            writeln!(text, "{STRUCT_ATTRIBUTES}\n{declaration}")?;
         }
     }
-    fn visit(params: &mut [Param]) {
-        for param in params {
-            plain(&mut param.internal_type);
-            visit(&mut param.components);
-        }
-    }
-    for function in abi.functions.values_mut().flatten() {
-        visit(&mut function.inputs);
-        visit(&mut function.outputs);
-    }
-    for error in abi.errors.values_mut().flatten() {
-        visit(&mut error.inputs);
-    }
-    for event in abi.events.values_mut().flatten() {
-        for input in &mut event.inputs {
-            plain(&mut input.internal_type);
-            visit(&mut input.components);
-        }
-    }
+    writeln!(text, "{}}}", interface.members)?;
+    Ok(())
 }

@@ -1,9 +1,11 @@
-//! Generates `interfaces.rs` and `enums.rs` of `iono-bindings` from the Solidity interfaces. They are committed, so that
-//! building the Rust code needs neither Node.js nor the Solidity compiler. `tools/bindings` runs this program in the
-//! repository's root, with the folder for the two files as its argument.
+//! Generates `enums.rs` and the folder `interfaces` of `iono-bindings` from the Solidity interfaces. They are committed,
+//! so that building the Rust code needs neither Node.js nor the Solidity compiler. `tools/bindings` runs this program in
+//! the repository's root, with the folder for the output as its argument.
 
 mod enums;
 mod interfaces;
+mod solidity;
+mod subjects;
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
@@ -14,20 +16,37 @@ use foundry_compilers::artifacts::output_selection::OutputSelection;
 use foundry_compilers::solc::{Solc, SolcCompiler, SolcSettings};
 use foundry_compilers::{ProjectBuilder, ProjectCompileOutput, ProjectPathsConfig};
 
+use crate::solidity::Interface;
+
 const HEADER: &str = "// Made from contracts/src/interfaces by `make bindings`; do not edit.";
 
 fn main() -> Result<()> {
     let folder = PathBuf::from(env::args_os().nth(1).context("name the folder for the generated files")?);
     let output = compile(&env::current_dir()?)?.into_output();
     let enums = enums::render(output.sources.sources().filter_map(|(_, source)| source.ast.as_ref()))?;
-    let abis = output.contracts_into_iter().filter_map(|(name, contract)| Some((name, contract.abi?)));
-    let interfaces = interfaces::render(abis.filter(|(name, _)| name.starts_with('I')).collect())?;
-    for (name, text) in [("interfaces.rs", interfaces), ("enums.rs", enums)] {
-        let file = folder.join(name);
-        fs::write(&file, format!("{HEADER}\n\n{}", indent(&text)))
-            .with_context(|| format!("cannot write {}", file.display()))?;
+    let interfaces: Vec<Interface> = output
+        .contracts_into_iter()
+        .filter(|(name, _)| name.starts_with('I'))
+        .filter_map(|(name, contract)| Some(Interface::print(name, contract.abi?)))
+        .collect();
+    let modules = interfaces::render(&interfaces)?;
+
+    write(&folder.join("enums.rs"), &enums)?;
+    let modules_folder = folder.join("interfaces");
+    // The module of a subject that was renamed or removed must not stay behind.
+    if modules_folder.exists() {
+        fs::remove_dir_all(&modules_folder)?;
+    }
+    fs::create_dir(&modules_folder)?;
+    for (name, text) in modules {
+        write(&modules_folder.join(format!("{name}.rs")), &text)?;
     }
     Ok(())
+}
+
+fn write(file: &Path, text: &str) -> Result<()> {
+    let content = format!("{HEADER}\n\n{}", indent(text));
+    fs::write(file, content).with_context(|| format!("cannot write {}", file.display()))
 }
 
 /// Compiles the interfaces and their imports to ABIs and syntax trees, without code.

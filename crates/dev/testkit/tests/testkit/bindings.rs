@@ -14,8 +14,12 @@ fn bindings_match_the_contracts() {
         assert!(found.is_ok_and(|found| found == sum), "{name} has changed: run `make bindings`");
         listed.push(root.join(name));
     }
-    for entry in fs::read_dir(root.join("contracts/src/interfaces")).unwrap() {
-        let path = entry.unwrap().path();
-        assert!(listed.contains(&path), "{} is new: run `make bindings`", path.display());
+    for folder in
+        ["contracts/src/interfaces", "crates/dev/codegen/src", "crates/chain/bindings/src/interfaces"]
+    {
+        for entry in fs::read_dir(root.join(folder)).unwrap() {
+            let path = entry.unwrap().path();
+            assert!(listed.contains(&path), "{} is new: run `make bindings`", path.display());
+        }
     }
 }

@@ -1,0 +1,32 @@
+// Made from contracts/src/interfaces by `make bindings`; do not edit.
+
+mod committees;
+pub use committees::*;
+mod exchange;
+pub use exchange::*;
+mod functions;
+pub use functions::*;
+mod governance;
+pub use governance::*;
+mod keys;
+pub use keys::*;
+mod market;
+pub use market::*;
+mod matching;
+pub use matching::*;
+mod operators;
+pub use operators::*;
+mod payment;
+pub use payment::*;
+mod providers;
+pub use providers::*;
+mod rewards;
+pub use rewards::*;
+mod shared;
+pub use shared::*;
+mod slark;
+pub use slark::*;
+mod staking;
+pub use staking::*;
+mod usage;
+pub use usage::*;
