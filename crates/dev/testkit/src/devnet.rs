@@ -192,13 +192,13 @@ impl Devnet {
     ///
     /// # Errors
     /// With the decoded revert when it fails.
-    pub async fn send(
+    pub fn send(
         &self,
         key: &PrivateKeySigner,
         to: Address,
         call: impl alloy::sol_types::SolCall,
-    ) -> Result<TransactionReceipt> {
-        self.send_encoded(key, to, call.abi_encode()).await
+    ) -> impl Future<Output = Result<TransactionReceipt>> {
+        self.send_encoded(key, to, call.abi_encode())
     }
 
     /// The part of [`Devnet::send`] that is the same for all calls, and so is not compiled for each of their types.
