@@ -59,10 +59,12 @@ pub(crate) async fn attach(
         Err(error) => return Err(error),
     }
 
+    // A known vault keeps the manager that the count has just saved. `fund` was read before that, and after a takeover
+    // it may still name the former indexer, which would lock the new one out.
     sqlx::query(
         "INSERT INTO vaults (vault, descriptor, revision, prices, manager, account) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
          ON CONFLICT DO UPDATE
-         SET descriptor = IIF(?3 > revision, ?2, descriptor), revision = MAX(?3, revision), manager = ?5",
+         SET descriptor = IIF(?3 > revision, ?2, descriptor), revision = MAX(?3, revision)",
     )
     .bind(&id[..])
     .bind(encode(&request.descriptor))
