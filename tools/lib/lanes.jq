@@ -11,7 +11,7 @@ def folders: {
   services: ["crates/services/"],
   storage: ["crates/storage/", "operator/indexer/", "provider/storage/"],
   functions: ["crates/functions/", "provider/functions/", "provider/runner/"],
-  vpn: ["crates/usage/vpn/", "provider/vpn/"],
+  vpn: ["crates/usage/vpn/", "crates/usage/vpn-protocol/", "provider/vpn/"],
   portal: ["crates/portal/"]
 };
 

@@ -15,8 +15,8 @@ use iono_metered::{Code, ServiceError};
 use iono_primitives::TokenId;
 use iono_time::Timestamp;
 use iono_usage::{Channel, SignedVoucher};
-use iono_vpn::wire::{LocatedOffer, Offer, Usage};
-use iono_vpn::{Mode, Terms};
+use iono_vpn_protocol::wire::{LocatedOffer, Offer, Usage};
+use iono_vpn_protocol::{Mode, Terms};
 use tokio::sync::Mutex;
 
 use crate::admission::{self, Admission, Purpose, Requirements};

@@ -11,7 +11,7 @@ use iono_metered::cents;
 use iono_reader::token::Tokens;
 use iono_time::Timestamp;
 use iono_usage::{Channel, SignedVoucher};
-use iono_vpn::Mode;
+use iono_vpn_protocol::Mode;
 
 use crate::claim::{self, Stage};
 use crate::exit::Exit;

@@ -12,8 +12,8 @@ use iono_metered::{Listing, ProviderLine};
 use iono_primitives::size::format_bytes;
 use iono_records::{Endpoint, SigningKey};
 use iono_time::Timestamp;
-use iono_vpn::wire::State;
-use iono_vpn::{Mode, SERVICE};
+use iono_vpn_protocol::wire::State;
+use iono_vpn_protocol::{Mode, SERVICE};
 use serde::Serialize;
 
 use crate::config::Config;

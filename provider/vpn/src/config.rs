@@ -10,7 +10,7 @@ use iono_daemon::data_folder::{DataFolder, Owner};
 use iono_daemon::settings::Settings as _;
 use iono_primitives::ProviderId;
 use iono_time::days;
-use iono_vpn::{Country, DollarPrice};
+use iono_vpn_protocol::{Country, DollarPrice};
 use serde::Deserialize;
 
 use crate::store::DATABASE_FILE;

@@ -15,7 +15,7 @@ use iono_metered::Market;
 use iono_records::SigningKey;
 use iono_time::{Timestamp, days};
 use iono_usage::VoucherDomain;
-use iono_vpn::wire::{State, Usage};
+use iono_vpn_protocol::wire::{State, Usage};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, watch};
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use iono_metered::{Code, ServiceError};
 use iono_time::Timestamp;
-use iono_vpn::wire::MAX_RPC_ADDRESSES;
+use iono_vpn_protocol::wire::MAX_RPC_ADDRESSES;
 
 const GRANT_TIME: Duration = Duration::from_mins(15);
 const MAX_GRANTS: u32 = 10;

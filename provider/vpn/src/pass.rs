@@ -13,7 +13,7 @@ use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use iono_metered::is_lasting;
 use iono_time::Timestamp;
 use iono_usage::Channel;
-use iono_vpn::Terms;
+use iono_vpn_protocol::Terms;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;

@@ -13,7 +13,7 @@ use alloy::primitives::B256;
 use anyhow::{Context as _, Result};
 use iono_metered::{Code, ServiceError};
 use iono_net::{Counts, Permit};
-use iono_vpn::wire::{Cipher, Credential};
+use iono_vpn_protocol::wire::{Cipher, Credential};
 use rand::seq::SliceRandom as _;
 use shadowsocks::config::{ReplayAttackPolicy, ServerType};
 use shadowsocks::context::{Context, SharedContext};

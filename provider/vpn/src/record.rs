@@ -11,8 +11,8 @@ use alloy::primitives::{Address, U256};
 use iono_primitives::TokenId;
 use iono_time::{Timestamp, days};
 use iono_usage::{Channel, SignedVoucher};
-use iono_vpn::wire::{CREDIT_BYTES, Credential, State, Usage};
-use iono_vpn::{Mode, Terms};
+use iono_vpn_protocol::wire::{CREDIT_BYTES, Credential, State, Usage};
+use iono_vpn_protocol::{Mode, Terms};
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 

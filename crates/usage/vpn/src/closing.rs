@@ -9,11 +9,11 @@ use iono_client::{Amount, Error, ErrorKind, Result};
 use iono_metered::peer::Peer;
 use iono_time::{DAY, unix_now};
 use iono_usage::Channel;
+use iono_vpn_protocol::Mode;
 use reqwest::Method;
 use serde::Serialize;
 
 use crate::pass::{POLL_PAUSE, Pass, RPC_LAG};
-use crate::terms::Mode;
 
 /// How long the exit may take to answer a request to close, for which it sends a transaction.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(120);

@@ -4,9 +4,9 @@
 mod tests;
 
 use iono_client::{Error, ErrorKind, Result};
+use iono_vpn_protocol::wire::MTU;
 
 use crate::profile::{Protocol, Tunnel};
-use crate::wire::MTU;
 
 /// The least MTU that IPv6 allows. Its packets fit into a line of 1,360 bytes.
 const SAFE_MTU: u16 = 1_280;

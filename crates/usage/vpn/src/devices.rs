@@ -4,6 +4,8 @@ use alloy::primitives::{B256, FixedBytes};
 use aws_lc_rs::agreement::{PrivateKey, X25519};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_metered::peer::{PEER_TIMEOUT, Peer};
+use iono_vpn_protocol::Mode;
+use iono_vpn_protocol::wire::{Access, Cipher, Credential};
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -12,8 +14,6 @@ use serde::Serialize;
 use crate::device_options::DeviceOptions;
 use crate::pass::Pass;
 use crate::profile::{Profile, Protocol, Secret};
-use crate::terms::Mode;
-use crate::wire::{Access, Cipher, Credential};
 
 const MAX_NAME_CHARS: usize = 64;
 /// The id of the device that `socks` has while it runs.

@@ -11,14 +11,11 @@ use iono_metered::{Code, Dialer, Market, ServiceError};
 use iono_primitives::Region;
 use iono_primitives::money::format_decimal;
 use iono_records::{Endpoint, SigningKey};
+use iono_vpn_protocol::wire::{LocatedOffer, Offer};
+use iono_vpn_protocol::{Country, DollarPrice, SERVICE};
 use reqwest::Method;
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use crate::SERVICE;
-use crate::country::Country;
-use crate::terms::DollarPrice;
-use crate::wire::{LocatedOffer, Offer};
 
 /// The most providers that are asked at once.
 const CONCURRENT_REQUESTS: usize = 128;

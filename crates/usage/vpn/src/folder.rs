@@ -9,10 +9,9 @@ use alloy::primitives::{Address, B256};
 use alloy::signers::local::PrivateKeySigner;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_records::Endpoint;
+use iono_vpn_protocol::Terms;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-
-use crate::terms::Terms;
 
 /// The version of the format of all files in a pass's folder.
 pub(crate) const VERSION: u32 = 1;

@@ -10,11 +10,11 @@ use futures::future::join_all;
 use iono_client::Result;
 use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_records::SigningKey;
+use iono_vpn_protocol::wire::{MAX_RPC_ADDRESSES, State, Usage};
 use reqwest::{Method, Url};
 
 use crate::exits;
 use crate::folder::{Folder, Record};
-use crate::wire::{MAX_RPC_ADDRESSES, State, Usage};
 
 /// Asks the exit of each pass in `root` that is at its limit to let its devices reach these RPCs, and returns whether
 /// one has agreed. This needs no chain. Those exits learn the RPCs' addresses, and nothing else of their URLs.

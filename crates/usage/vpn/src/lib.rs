@@ -1,4 +1,4 @@
-//! The user's side of the VPN, and what it has in common with an exit. `docs/guides/vpn.md` is the manual.
+//! The user's side of the VPN. `docs/guides/vpn.md` is the manual.
 //!
 //! An [`Exit`] sells its machine's traffic. A user pays one exit by the byte with a [`Pass`], which is a channel of
 //! `UsageBook`. [`Vpn`] buys passes, and keeps their keys in a folder. A pass is used in one of two ways:
@@ -15,7 +15,6 @@
 //! ```
 
 mod closing;
-mod country;
 mod device_options;
 mod devices;
 mod exits;
@@ -26,11 +25,10 @@ mod profile;
 mod purchase;
 pub mod socks;
 mod status;
-mod terms;
-pub mod wire;
+
+pub use iono_vpn_protocol::{Country, DollarPrice, Mode, SERVICE, Terms, wire};
 
 pub use self::closing::Closed;
-pub use self::country::Country;
 pub use self::device_options::DeviceOptions;
 pub use self::devices::DeviceRow;
 pub use self::exits::{Exit, ExitRow, LocatedExit};
@@ -39,7 +37,3 @@ pub use self::pass::Pass;
 pub use self::profile::{Profile, Protocol};
 pub use self::purchase::{Bought, Purchase, Vpn};
 pub use self::status::{PassReport, PassStatus};
-pub use self::terms::{DollarPrice, Mode, Terms};
-
-/// The key of an exit in the `services` of a provider.
-pub const SERVICE: &str = "vpn";

@@ -10,11 +10,11 @@ use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_metered::{Code, ServiceError};
 use iono_records::SigningKey;
 use iono_usage::{Channel, UsageBook};
+use iono_vpn_protocol::wire::Usage;
 use reqwest::{Method, RequestBuilder};
 
 use crate::exits;
 use crate::folder::{Folder, Record};
-use crate::wire::Usage;
 
 /// How long a transaction may take to reach the RPC of the other side.
 pub(crate) const RPC_LAG: Duration = Duration::from_secs(45);

@@ -6,13 +6,12 @@ use alloy::primitives::B256;
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_vpn_protocol::wire::{Access, Cipher};
 use qrcode::render::{svg, unicode};
 use qrcode::{EcLevel, QrCode};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-
-use crate::wire::{Access, Cipher};
 
 /// The longest name of a file without its extension. `wg-quick` names the interface after it, which Linux limits.
 const MAX_STEM_BYTES: usize = 15;

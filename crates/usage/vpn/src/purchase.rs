@@ -19,14 +19,14 @@ use iono_primitives::money::parse_decimal;
 use iono_records::SigningKey;
 use iono_time::unix_now;
 use iono_usage::{Channel, fund_id};
+use iono_vpn_protocol::wire::{Offer, State, Usage};
+use iono_vpn_protocol::{DollarPrice, Mode, Terms};
 use serde::Serialize;
 
 use crate::exits::{Exit, dollars};
 use crate::folder::{Folder, RECORD, Record, VERSION};
 use crate::pass::{POLL_PAUSE, Pass, RPC_LAG};
 use crate::status::PassStatus;
-use crate::terms::{DollarPrice, Mode, Terms};
-use crate::wire::{Offer, State, Usage};
 
 /// What it takes to approve the token, to open a fund with its channel, and to close that, rounded up.
 const PASS_GAS: GasUse = GasUse { transactions: 3, gas: 400_000, new_slots: 16 };

@@ -14,6 +14,8 @@ use alloy::primitives::B256;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_vpn_protocol::Mode;
+use iono_vpn_protocol::wire::{Access, Cipher, Credential, State};
 use shadowsocks::ServerConfig;
 use shadowsocks::config::ServerType;
 use shadowsocks::context::Context;
@@ -25,8 +27,6 @@ use self::relay::Relay;
 use crate::devices::SOCKS_DEVICE;
 use crate::pass::Pass;
 use crate::profile::host_of;
-use crate::terms::Mode;
-use crate::wire::{Access, Cipher, Credential, State};
 
 /// The Shadowsocks cipher between the SOCKS server and the exit. The older cipher is used, since the library's client
 /// of the 2022 ciphers pads its first message with memory that it has not cleared.

@@ -9,16 +9,13 @@ use iono_client::token::Token;
 use iono_client::{Amount, Result};
 use iono_metered::ServiceError;
 use iono_usage::Channel;
+use iono_vpn_protocol::wire::{State, Usage};
+use iono_vpn_protocol::{Mode, limit_warning};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::devices::DeviceRow;
 use crate::pass::Pass;
-use crate::terms::Mode;
-use crate::wire::{State, Usage};
-
-/// A pass warns when it has used so much of its limit.
-const WARNING_PERCENT: u128 = 80;
 
 /// What `iono vpn status` shows.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -33,7 +30,8 @@ pub struct PassReport {
 
 impl From<PassStatus> for PassReport {
     fn from(status: PassStatus) -> Self {
-        let warning = status.used_bytes.and_then(|used| warning(status.state, used, status.limit_bytes));
+        let warning =
+            status.used_bytes.and_then(|used| limit_warning(status.state, used, status.limit_bytes));
         Self { warning, status }
     }
 }
@@ -116,42 +114,6 @@ impl Pass {
             devices: self.device_rows(usage.as_ref().map_or(&[], |usage| &usage.devices))?,
         })
     }
-}
-
-impl State {
-    /// Why no traffic flows, and what to do; `None` if it does.
-    #[must_use]
-    pub fn reason(self) -> Option<&'static str> {
-        Some(match self {
-            Self::Active => return None,
-            Self::LimitReached => "the limit is reached: `iono vpn top-up` raises it",
-            Self::Unsigned => {
-                "the exit has counted more than this machine has signed: run `iono vpn socks`, and if that does not \
-                 help, add --accept-count to pay the difference"
-            }
-            Self::NoChain => {
-                "the exit cannot read the pass on the chain: wait, or end it with `iono vpn close`"
-            }
-            Self::ExitFailing => "the exit is restoring its tunnels or its firewall: wait",
-            Self::Ended => "the pass has ended: `iono vpn close` returns the unused money",
-            Self::Unknown => "the exit has stopped the traffic: `iono vpn close` returns the unused money",
-        })
-    }
-}
-
-impl Usage {
-    /// Says that traffic will stop soon, and what to do; `None` if enough is left, or if it has stopped.
-    #[must_use]
-    pub fn warning(&self) -> Option<String> {
-        warning(self.state, self.used, self.limit)
-    }
-}
-
-fn warning(state: State, used_bytes: u64, limit_bytes: u64) -> Option<String> {
-    let is_near_limit = u128::from(used_bytes) * 100 >= u128::from(limit_bytes) * WARNING_PERCENT;
-    (state == State::Active && is_near_limit).then(|| {
-        format!("the pass has used {WARNING_PERCENT}% of its limit or more: `iono vpn top-up` raises it")
-    })
 }
 
 /// The state of a pass with its reason. What the chain shows comes before what the exit says.

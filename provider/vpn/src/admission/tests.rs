@@ -1,5 +1,5 @@
 use alloy::primitives::Address;
-use iono_vpn::Mode;
+use iono_vpn_protocol::Mode;
 
 use super::*;
 use crate::record::tests::{channel, record};

@@ -10,8 +10,8 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use iono_metered::server::{Caller, JsonBody};
 use iono_metered::{Code, ServiceError};
-use iono_vpn::Mode;
-use iono_vpn::wire::{Access, Credential};
+use iono_vpn_protocol::Mode;
+use iono_vpn_protocol::wire::{Access, Credential};
 use rand::seq::IteratorRandom as _;
 use tokio_util::sync::CancellationToken;
 

@@ -1,5 +1,5 @@
 use alloy::primitives::B256;
-use iono_vpn::Mode;
+use iono_vpn_protocol::Mode;
 
 use super::*;
 use crate::record::Record;

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use alloy::primitives::U256;
-use iono_vpn::Mode;
+use iono_vpn_protocol::Mode;
 
 use super::*;
 use crate::record::tests::{MEGABYTE, channel, record};

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_net::{Permit, client_of};
-use iono_vpn::Mode;
-use iono_vpn::wire::Cipher;
+use iono_vpn_protocol::Mode;
+use iono_vpn_protocol::wire::Cipher;
 use shadowsocks::crypto::{v1, v2};
 use shadowsocks::relay::socks5::Address;
 use shadowsocks::relay::tcprelay::ProxyServerStream;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use iono_vpn::Mode;
-use iono_vpn::wire::Cipher;
+use iono_vpn_protocol::Mode;
+use iono_vpn_protocol::wire::Cipher;
 use shadowsocks::relay::socks5::Address;
 use shadowsocks::relay::udprelay::MAXIMUM_UDP_PAYLOAD_SIZE;
 use shadowsocks::relay::udprelay::crypto_io::{decrypt_client_payload, encrypt_server_payload};

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use anyhow::Result;
-use iono_vpn::wire::{MTU, STATUS_PAGE};
+use iono_vpn_protocol::wire::{MTU, STATUS_PAGE};
 
 use super::addresses::{API_PORT, GATEWAY, LINK, OPENVPN, STATUS_PAGE_PORT, WIREGUARD};
 use super::namespace::Namespace;

@@ -4,7 +4,7 @@ use std::net::{IpAddr, UdpSocket};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use iono_vpn::wire::MTU;
+use iono_vpn_protocol::wire::MTU;
 use ipnet::IpNet;
 use serde::Deserialize;
 

@@ -10,7 +10,7 @@ use std::time::Instant;
 
 use anyhow::{Context as _, Result};
 use iono_time::Timestamp;
-use iono_vpn::wire::{Credential, MTU};
+use iono_vpn_protocol::wire::{Credential, MTU};
 use serde_json::Value;
 
 use super::addresses::{OPENVPN, WIREGUARD};

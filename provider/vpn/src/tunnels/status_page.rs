@@ -18,7 +18,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use iono_http::{Connection, Http1, Protocol, Server};
 use iono_primitives::size::format_bytes;
-use iono_vpn::wire::{STATUS_PAGE, Usage};
+use iono_vpn_protocol::wire::{STATUS_PAGE, Usage};
 
 use super::addresses::number_of;
 use crate::exit::Exit;

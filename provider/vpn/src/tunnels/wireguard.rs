@@ -8,7 +8,7 @@ use alloy::primitives::B256;
 use anyhow::{Context as _, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use iono_vpn::wire::Credential;
+use iono_vpn_protocol::wire::Credential;
 
 use super::addresses::WIREGUARD;
 use super::changes::missing;

@@ -4,11 +4,10 @@ use std::collections::HashMap;
 use std::os::fd::{AsFd as _, OwnedFd};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+use iono_vpn_protocol::wire::VOUCHER_BYTES;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
-
-use crate::wire::VOUCHER_BYTES;
 
 /// Of bytes that wait in a socket, this part is taken as payload. The rest may be Shadowsocks' own.
 const PAYLOAD_PERCENT: u64 = 90;

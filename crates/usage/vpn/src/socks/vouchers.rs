@@ -7,10 +7,10 @@ use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorKind, Result};
 use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_metered::{Code, ServiceError};
+use iono_vpn_protocol::wire::{CREDIT_BYTES, Usage};
 use reqwest::Method;
 
 use crate::pass::Pass;
-use crate::wire::{CREDIT_BYTES, Usage};
 
 const COUNT: &str = "count.json";
 /// How far an honest exit's count can be ahead. It stops at its credit, but for what its connections are writing then.

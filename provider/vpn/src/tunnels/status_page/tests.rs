@@ -1,4 +1,4 @@
-use iono_vpn::wire::{State, Usage};
+use iono_vpn_protocol::wire::{State, Usage};
 
 use super::render;
 

@@ -1,5 +1,6 @@
+use iono_vpn_protocol::wire::State;
+
 use super::*;
-use crate::wire::State;
 
 #[test]
 fn a_voucher_is_for_the_lower_count_if_that_is_not_signed_yet() {

@@ -3,7 +3,7 @@
 use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{Address, B256, U256, keccak256};
 use alloy::sol_types::SolValue as _;
-use iono_client::token::Token;
+use iono_reader::token::Token;
 use iono_records::PublicKey;
 use iono_usage::ChannelKey;
 use schemars::JsonSchema;
