@@ -52,8 +52,8 @@ impl Outside {
             listener.or_fail(ErrorKind::Setup, format_args!("cannot listen on {address}:{port}"))?;
         tokio::spawn(async move {
             loop {
-                let (transactor, _) = iono_net::accept(&listener).await;
-                tokio::spawn(pass_on(transactor, port));
+                let (client, _) = iono_net::accept(&listener).await;
+                tokio::spawn(pass_on(client, port));
             }
         });
         self.forwarded_ports.push(port);
@@ -88,9 +88,9 @@ fn ip(arguments: &str) -> io::Result<()> {
     Err(io::Error::other(format!("`ip {arguments}` failed: {}", reason.trim())))
 }
 
-async fn pass_on(mut transactor: TcpStream, port: u16) -> io::Result<()> {
+async fn pass_on(mut client: TcpStream, port: u16) -> io::Result<()> {
     let mut server = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
-    transactor.set_nodelay(true)?;
+    client.set_nodelay(true)?;
     server.set_nodelay(true)?;
-    tokio::io::copy_bidirectional(&mut transactor, &mut server).await.map(drop)
+    tokio::io::copy_bidirectional(&mut client, &mut server).await.map(drop)
 }
