@@ -16,7 +16,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use clap::{Parser, Subcommand};
 use iono_hardware::AGENT_PORT;
-use iono_telemetry::{LogFormat, Process, TelemetryConfig};
+use iono_telemetry::{LogFormat, OtlpEndpoint, Process, TelemetryConfig};
 use monitor::MachineMonitor;
 
 /// Time for running requests to finish on shutdown.
@@ -46,6 +46,11 @@ struct Cli {
     /// Form of the log lines: text or json.
     #[arg(long, env = "IONO_AGENT_LOG", default_value = "text", value_parser = log_format)]
     log: LogFormat,
+    /// URL of a collector to which spans are exported, by OTLP over HTTP; none are exported when left out.
+    // The URL may contain a password, so `--help` must not show the variable's value.
+    #[arg(long, env = "IONO_AGENT_OTLP_ENDPOINT", hide_env_values = true)]
+    #[arg(value_name = "URL", value_parser = otlp_endpoint)]
+    otlp_endpoint: Option<OtlpEndpoint>,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -69,10 +74,20 @@ fn log_format(text: &str) -> Result<LogFormat, String> {
     }
 }
 
+/// Takes any text. It is checked when the export starts, since clap would quote a malformed URL with its password.
+fn otlp_endpoint(text: &str) -> serde_json::Result<OtlpEndpoint> {
+    serde_json::from_value(text.into())
+}
+
 #[tokio::main(worker_threads = 2)]
 async fn main() -> Result<()> {
     let cli = Cli::parse();
-    let telemetry = TelemetryConfig { format: cli.log, listen: cli.metrics, ..TelemetryConfig::default() };
+    let telemetry = TelemetryConfig {
+        format: cli.log,
+        listen: cli.metrics,
+        otlp_endpoint: cli.otlp_endpoint,
+        ..TelemetryConfig::default()
+    };
     if let Some(Command::Guard(args)) = cli.command {
         return guard::run(args, &telemetry).await;
     }
@@ -91,4 +106,19 @@ async fn main() -> Result<()> {
     shutdown.spawn("facts", monitor::run(monitor, machine, token));
     shutdown.drain(DRAIN_TIMEOUT).await;
     Ok(shutdown.outcome()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_agent_and_its_guard_take_a_collector() {
+        let url = "http://127.0.0.1:4318";
+        for command in [&[][..], &["guard", "run"]] {
+            let arguments = [&["node-agent", "--otlp-endpoint", url], command].concat();
+            let endpoint = Cli::try_parse_from(arguments).unwrap().otlp_endpoint;
+            assert_eq!(serde_json::to_value(endpoint).unwrap(), url, "{command:?}");
+        }
+    }
 }
