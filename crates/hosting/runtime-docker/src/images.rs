@@ -205,18 +205,27 @@ impl Images {
         {
             return Ok(image);
         }
-        let permitted = Box::pin(async {
-            let image = self.find_or_fetch(Purpose::Lease(lease), service).await?;
-            self.require_layers(service, &image).await?;
-            Ok::<_, RuntimeError>(image)
-        });
         tokio::select! {
-            image = permitted => image,
+            image = self.permitted_image(Purpose::Lease(lease), service) => image,
             () = self.lease_locks.wait_for_removal(lease) => {
                 let reason = "the lease is being removed".to_owned();
                 Err(RuntimeError::ImageUnavailable { image: service.image.clone(), reason })
             }
         }
+    }
+
+    /// Finds or fetches the image of a service, and checks that the service may have its layers. The future is boxed,
+    /// since it holds the state of a whole pull.
+    fn permitted_image(
+        &self,
+        purpose: Purpose,
+        service: &Service,
+    ) -> impl Future<Output = Result<Image, RuntimeError>> {
+        Box::pin(async move {
+            let image = self.find_or_fetch(purpose, service).await?;
+            self.require_layers(service, &image).await?;
+            Ok(image)
+        })
     }
 
     async fn find_or_fetch(&self, purpose: Purpose, service: &Service) -> Result<Image, RuntimeError> {

@@ -13,8 +13,7 @@ impl Images {
             return Err(disk_full(&disk, name));
         }
         let service = Service::new("prefetch", name);
-        let image = Box::pin(self.find_or_fetch(Purpose::Prefetch, &service)).await?;
-        Box::pin(self.require_layers(&service, &image)).await?;
+        let image = self.permitted_image(Purpose::Prefetch, &service).await?;
         let digest = image.digest.clone();
         self.prefetched.lock().insert(name.to_owned(), image);
         Ok(digest)
