@@ -8,6 +8,7 @@ use anyhow::Result;
 use iono_hardware::{AddressCheck, Benchmark, Condition, MachineInfo, Report, SystemRoot, is_mount_point};
 use iono_tasks::Periodic;
 use iono_telemetry::Check;
+use iono_time::days;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -15,7 +16,7 @@ use crate::reach;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(20);
 /// Interval of the benchmarks, which use the processors and the disk for a second or two.
-const MEASURE_INTERVAL: Duration = Duration::from_secs(iono_time::DAY);
+const MEASURE_INTERVAL: Duration = days(1);
 
 /// A volume that this program's image declares. If the node mounts one there, it does so for tenants' images as
 /// well.

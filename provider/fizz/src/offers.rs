@@ -15,7 +15,7 @@ use iono_host::spans;
 use iono_host::subnet::{LightNodeMessage, LightNodeOffer, OfferResponse};
 use iono_host::traffic;
 use iono_primitives::OrderId;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tracing::Instrument as _;
 
 use crate::gateway_client::GatewayClient;
@@ -35,7 +35,7 @@ pub fn current_offer(node: &HostNode, activity: &OwnerActivity) -> LightNodeOffe
     let config = node.config();
     let away = activity
         .pause_reason(config.pause)
-        .or_else(|| node.bid_blocker(unix_now()))
+        .or_else(|| node.bid_blocker(Timestamp::now()))
         .or_else(|| (!config.bidding.enabled).then(|| "the owner switched it off".to_owned()));
     let free = node.free_capacity(&node.market(), None);
     let offer = LightNodeOffer::of(&free, price_list(&config, free.storage_class), away);
@@ -107,7 +107,7 @@ fn reserve(
     order: OrderId,
     script: impl FnOnce(PriceRequest) -> Option<Result<iono_host::values::Dollars, iono_host::pricing::NoPrice>>,
 ) -> Result<Option<Decision>, Reason> {
-    let obstacle = node.bid_blocker(unix_now());
+    let obstacle = node.bid_blocker(Timestamp::now());
     let mut book = node.market();
     let gone = || Reason::new("time", "the order is over");
     let tracked =

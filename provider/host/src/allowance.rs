@@ -1,13 +1,14 @@
 //! What a lease was sold, how much of it is used, and what follows from that. No I/O.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use iono_runtime::traffic::{Counters, TrafficRules};
-use iono_time::DAY;
+use iono_time::{Timestamp, days};
 use iono_traffic_limits::TrafficLimits;
 use serde::{Deserialize, Serialize};
 
-const MONTH_SECONDS: u64 = 30 * DAY;
+const MONTH: Duration = days(30);
 /// The bandwidth of a lease whose monthly traffic is used up. Without any, its probes would fail, and it would end as
 /// one that keeps crashing.
 const THROTTLED_KBIT: u32 = 128;
@@ -18,8 +19,8 @@ const THROTTLED_KBIT: u32 = 128;
 pub struct Allowance {
     /// The lease's limits when it started. Later settings do not change them.
     limits: TrafficLimits,
-    /// When the lease's present month began, in unix seconds.
-    month_start: u64,
+    /// When the lease's present month began.
+    month_start: Timestamp,
     /// Bytes that the lease has sent and received since `month_start`. They are counted only if there is a monthly
     /// limit.
     used_bytes: u64,
@@ -30,7 +31,7 @@ pub struct Allowance {
 impl Allowance {
     /// The allowance of a lease that begins now.
     #[must_use]
-    pub fn new(limits: TrafficLimits, now: u64) -> Self {
+    pub fn new(limits: TrafficLimits, now: Timestamp) -> Self {
         Self { limits, month_start: now, ..Self::default() }
     }
 
@@ -52,7 +53,7 @@ impl Allowance {
     }
 
     /// The allowance after these readings of each machine's counters.
-    pub(crate) fn after(&self, counters: &BTreeMap<String, Counters>, now: u64) -> Self {
+    pub(crate) fn after(&self, counters: &BTreeMap<String, Counters>, now: Timestamp) -> Self {
         let mut next = self.clone();
         if self.limits.monthly_traffic_mib.is_none() {
             return next;
@@ -64,9 +65,9 @@ impl Allowance {
             let added = reading.checked_sub(last).unwrap_or(reading);
             next.used_bytes = next.used_bytes.saturating_add(added);
         }
-        let whole_months = now.saturating_sub(self.month_start) / MONTH_SECONDS;
+        let whole_months = now.saturating_duration_since(self.month_start).as_secs() / MONTH.as_secs();
         if whole_months > 0 {
-            next.month_start += whole_months * MONTH_SECONDS;
+            next.month_start += Duration::from_secs(whole_months * MONTH.as_secs());
             next.used_bytes = 0;
         }
         next
@@ -89,7 +90,7 @@ impl Allowance {
         if let Some(size) = self.limits.monthly_traffic_text()
             && self.is_used_up()
         {
-            let until = crate::utc::format(self.month_start + MONTH_SECONDS);
+            let until = crate::utc::format(self.month_start + MONTH);
             events.push(format!(
                 "the monthly traffic of {size} is used up; {THROTTLED_KBIT} kbit/s are left until {until}"
             ));
@@ -111,8 +112,10 @@ mod tests {
     use std::assert_matches;
 
     use super::*;
+    use crate::test_times::{at, secs};
 
-    const START: u64 = 1_800_000_000;
+    const START: Timestamp = at(1_800_000_000);
+    const MONTH_SECONDS: u64 = MONTH.as_secs();
 
     fn limited() -> Allowance {
         let limits = TrafficLimits {
@@ -144,7 +147,7 @@ mod tests {
         let mut allowance = limited();
         for (seconds, machine, reading_mib, used_mib, kbit) in steps {
             let counters = on(machine, Counters { passed_bytes: reading_mib << 20, ..Counters::default() });
-            allowance = allowance.after(&counters, START + seconds);
+            allowance = allowance.after(&counters, START + secs(seconds));
             assert_eq!(allowance.used_bytes >> 20, used_mib, "after {seconds} s");
             assert_eq!(allowance.rules().bandwidth_kbit, Some(kbit), "after {seconds} s");
         }

@@ -3,16 +3,16 @@
 //! previous certificate stays in use. A host without a certificate is served over plain HTTP.
 
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use iono_router::{Certificate, Certificates};
-use iono_time::unix_now;
+use iono_time::{DAY, HOUR, Timestamp, days};
 
 use crate::config::Config;
 
-/// Remaining validity in seconds below which the health check fails: automatic renewal should have happened by
+/// Remaining validity below which the health check fails: automatic renewal should have happened by
 /// then.
-const EXPIRY_WARNING_SECONDS: u64 = 2 * iono_time::DAY;
+const EXPIRY_WARNING: Duration = days(2);
 
 /// The files of one certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -62,7 +62,8 @@ pub fn any_configured(config: &Config) -> bool {
 #[must_use]
 pub fn inspect(config: &Config) -> Vec<CertificateStatus> {
     let status = |files: CertificateFiles<'_>| CertificateStatus {
-        state: read(&files).and_then(|certificate| check_validity(&files.name, &certificate, unix_now())),
+        state: read(&files)
+            .and_then(|certificate| check_validity(&files.name, &certificate, Timestamp::now())),
         name: files.name,
     };
     configured_files(config).into_iter().map(status).collect()
@@ -76,7 +77,7 @@ pub fn load(config: &Config, certificates: &Certificates) -> Vec<String> {
     for files in all {
         match read(&files) {
             Ok(certificate) => {
-                wrong.extend(check_validity(&files.name, &certificate, unix_now()).err());
+                wrong.extend(check_validity(&files.name, &certificate, Timestamp::now()).err());
                 match files.host {
                     Some(host) => certificates.set(host, certificate),
                     None => certificates.set_default(certificate),
@@ -99,18 +100,19 @@ fn read(files: &CertificateFiles<'_>) -> Result<Certificate, String> {
 }
 
 /// Checks that a certificate covers `name` and is valid at `now`; `*.domain` stands for any name one level below.
-fn check_validity(name: &str, certificate: &Certificate, now: u64) -> Result<String, String> {
+fn check_validity(name: &str, certificate: &Certificate, now: Timestamp) -> Result<String, String> {
     let covered = certificate.covers(&name.replacen('*', "any", 1));
-    let left = certificate.not_after().saturating_sub(now);
-    let days = left / (24 * 3_600);
-    match left {
-        _ if !covered => Err(format!("{name}: the certificate does not name it; clients will refuse it")),
-        0 => Err(format!("{name}: the certificate has expired; renew it")),
-        left if left < EXPIRY_WARNING_SECONDS => {
-            Err(format!("{name}: the certificate expires in {} h; renew it", left / 3_600))
-        }
-        _ => Ok(format!("{name}: good for {days} days")),
+    let left = Timestamp::from_secs(certificate.not_after()).saturating_duration_since(now);
+    if !covered {
+        return Err(format!("{name}: the certificate does not name it; clients will refuse it"));
     }
+    if left.is_zero() {
+        return Err(format!("{name}: the certificate has expired; renew it"));
+    }
+    if left < EXPIRY_WARNING {
+        return Err(format!("{name}: the certificate expires in {} h; renew it", left.as_secs() / HOUR));
+    }
+    Ok(format!("{name}: good for {} days", left.as_secs() / DAY))
 }
 
 /// Modification time and size of all files; a different value means that they have changed.
@@ -188,10 +190,15 @@ mod tests {
         let config = config(folder.path());
         let own = &configured_files(&config)[0];
         let certificate = read(own).unwrap();
-        let at = |before: u64| check_validity(&own.name, &certificate, certificate.not_after() - before);
-        assert_eq!(at(30 * 24 * 3_600), Ok("*.apps.test: good for 30 days".to_owned()));
-        assert!(at(EXPIRY_WARNING_SECONDS - 1).unwrap_err().contains("expires in 47 h"));
-        assert!(at(0).unwrap_err().contains("expired"));
+        let expires_at = Timestamp::from_secs(certificate.not_after());
+        let at = |before: Duration| check_validity(&own.name, &certificate, expires_at - before);
+        assert_eq!(at(days(30)), Ok("*.apps.test: good for 30 days".to_owned()));
+        assert!(
+            at(EXPIRY_WARNING.saturating_sub(Duration::from_secs(1)))
+                .unwrap_err()
+                .contains("expires in 47 h")
+        );
+        assert!(at(Duration::ZERO).unwrap_err().contains("expired"));
     }
 
     #[test]

@@ -13,6 +13,7 @@ use alloy::primitives::B256;
 use iono_placement::NodeCapacity;
 use iono_primitives::{Group, Resources};
 use iono_puzzle::Size;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -23,8 +24,8 @@ use crate::reason::Reason;
 
 /// The longest wait for the end of a challenge.
 const MAX_WAIT: Duration = Duration::from_secs(30);
-/// Seconds after the start of a slot until its plan is known.
-const PLAN_DELAY: u64 = 180;
+/// The time from the start of a slot until its plan is known.
+const PLAN_DELAY: Duration = Duration::from_mins(3);
 
 /// The room that a challenge or a trial holds on this host. `free` always is what leases leave free.
 #[derive(Default)]
@@ -32,8 +33,8 @@ pub struct ChallengeRoom {
     held: watch::Sender<Option<Held>>,
     /// Shared with each challenge that goes before new leases.
     priority: Arc<()>,
-    /// The start of a slot whose challenge may go first, in unix seconds, and the start of the slot before.
-    possible_starts: Mutex<[u64; 2]>,
+    /// The start of a slot whose challenge may go first, and the start of the slot before.
+    possible_starts: Mutex<[Timestamp; 2]>,
 }
 
 /// Checks that a challenge fits.
@@ -120,17 +121,17 @@ impl ChallengeRoom {
     }
 
     /// Notes that a challenge which goes first may begin at this time.
-    pub(super) fn expect_at(&self, start: u64) {
+    pub(super) fn expect_at(&self, start: Timestamp) {
         let mut starts = self.possible_starts.lock();
         *starts = [start, starts[0]];
     }
 
     /// Why no lease should get another size by a quote that is valid in this time.
     #[must_use]
-    pub fn blocks_quote(&self, now: u64, expiry: u64) -> Option<&'static str> {
+    pub fn blocks_quote(&self, now: Timestamp, expiry: Timestamp) -> Option<&'static str> {
         // A tenant can use a quote until it expires, without asking again. So none is given that would still be valid
         // when such a challenge may begin, nor until that slot's plan tells whether it does.
-        let is_near = |start: &u64| (now.saturating_sub(PLAN_DELAY)..=expiry).contains(start);
+        let is_near = |start: &Timestamp| (now - PLAN_DELAY..=expiry).contains(start);
         let may_begin = self.possible_starts.lock().iter().any(is_near);
         self.blocker().or(may_begin.then_some("a challenge that goes first may be about to begin"))
     }
@@ -232,6 +233,7 @@ fn spec(size: &Size) -> LeaseSpec {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_times::at;
 
     fn free(cpu: u64, memory: u64) -> FreeCapacity {
         FreeCapacity { cpu, memory, storage: 1_000, ..FreeCapacity::default() }
@@ -269,9 +271,9 @@ mod tests {
     #[test]
     fn no_quote_reaches_into_a_challenge_that_may_go_first() {
         let room = ChallengeRoom::default();
-        [3_600, 7_200].into_iter().for_each(|start| room.expect_at(start));
-        let blocked =
-            [3_299, 3_300, 3_780, 3_781, 7_000].map(|now| room.blocks_quote(now, now + 300).is_some());
+        [3_600, 7_200].into_iter().for_each(|start| room.expect_at(at(start)));
+        let blocked = [3_299, 3_300, 3_780, 3_781, 7_000]
+            .map(|now| room.blocks_quote(at(now), at(now + 300)).is_some());
         assert_eq!(blocked, [false, true, true, false, true]);
     }
 

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-/// What is wrong if the two unix times are more than `allowed` apart, and what to do about it.
+use iono_time::Timestamp;
+
+/// What is wrong if the two times are more than `allowed` apart, and what to do about it.
 #[must_use]
-pub fn clock_problem(machine_now: u64, newest_block: u64, allowed: Duration) -> Option<String> {
-    let seconds = machine_now.abs_diff(newest_block);
-    if seconds <= allowed.as_secs() {
+pub fn clock_problem(machine_now: Timestamp, newest_block: Timestamp, allowed: Duration) -> Option<String> {
+    let skew = machine_now.abs_diff(newest_block);
+    if skew <= allowed {
         return None;
     }
     // A block from the future proves a wrong clock. An old block does not.
@@ -16,19 +18,28 @@ pub fn clock_problem(machine_now: u64, newest_block: u64, allowed: Duration) -> 
         "the chain or its RPC endpoint may have stopped, so compare the newest block with a block explorer's; \
          otherwise set the clock (NTP)"
     };
-    Some(format!("this machine and the chain are {seconds} s apart; {advice}"))
+    Some(format!("this machine and the chain are {} s apart; {advice}", skew.as_secs()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_times::at;
 
     const ALLOWED: Duration = Duration::from_secs(120);
 
     #[test]
     fn an_old_block_is_not_blamed_on_the_clock_alone() {
-        assert_eq!(clock_problem(1_120, 1_000, ALLOWED), None);
-        assert!(clock_problem(1_121, 1_000, ALLOWED).unwrap().contains("121 s apart; the chain or its RPC"));
-        assert!(clock_problem(1_000, 1_121, ALLOWED).unwrap().ends_with("121 s apart; set the clock (NTP)"));
+        assert_eq!(clock_problem(at(1_120), at(1_000), ALLOWED), None);
+        assert!(
+            clock_problem(at(1_121), at(1_000), ALLOWED)
+                .unwrap()
+                .contains("121 s apart; the chain or its RPC")
+        );
+        assert!(
+            clock_problem(at(1_000), at(1_121), ALLOWED)
+                .unwrap()
+                .ends_with("121 s apart; set the clock (NTP)")
+        );
     }
 }

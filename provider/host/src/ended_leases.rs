@@ -10,13 +10,14 @@ use std::time::{Duration, Instant, SystemTime};
 use futures::StreamExt as _;
 use iono_primitives::LeaseId;
 use iono_runtime::{Event, KEPT_LINES, LogLine, LogOptions, ObservedLease, Runtime, RuntimeError};
+use iono_time::days;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::stored_events::until_pause;
 
 /// How long records are kept.
-pub const RETENTION: Duration = Duration::from_secs(7 * iono_time::DAY);
+pub const RETENTION: Duration = days(7);
 /// Maximum size of the log lines of one lease.
 const MAX_LOG_BYTES: usize = 1 << 20;
 /// Time limit for reading everything from the engine, so that removing a lease is not delayed.

@@ -5,6 +5,7 @@ use anyhow::Result;
 use iono_primitives::ProviderId;
 use iono_runtime::{Owner, Vault};
 use iono_runtime_docker::{DockerConfig, DockerRuntime, Egress};
+use iono_time::Timestamp;
 
 use crate::allowance::Allowance;
 use crate::config::{self, Config};
@@ -24,7 +25,7 @@ pub fn docker_config(config: &Config, vault: Vault) -> Result<DockerConfig> {
             config::Egress::Guard => Egress::Guard,
             config::Egress::External => Egress::External,
         },
-        traffic_rules: Allowance::new(config.traffic_limits(), 0).rules(),
+        traffic_rules: Allowance::new(config.traffic_limits(), Timestamp::EPOCH).rules(),
         private_registries: runtime.private_registries.clone(),
         own_registries: crate::own_registries::load(&runtime.own_registries)?,
         image_space: runtime.image_space.map(|space| u64::from(space.0) << 20),

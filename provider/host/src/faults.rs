@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use iono_primitives::LeaseId;
 use iono_telemetry::{Check, Health};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -95,8 +95,8 @@ impl Subject {
 pub struct Fault {
     /// What failed, and what the owner has to do.
     pub message: String,
-    /// When the fault was first reported, in unix seconds by this machine's clock.
-    pub since: u64,
+    /// When the fault was first reported, by this machine's clock.
+    pub since: Timestamp,
     /// The leases that the fault stops, if its subject does not stop all.
     pub leases: Vec<LeaseId>,
 }
@@ -181,7 +181,7 @@ impl Faults {
             Some(Finding::Unchecked) | None => None,
         };
         if let Some(message) = problem {
-            let since = failed_since.unwrap_or_else(unix_now);
+            let since = failed_since.unwrap_or_else(Timestamp::now);
             state.findings.insert(subject, Finding::Failed(Fault { message, since, leases }));
         } else if failed_since.is_some() {
             state.repairs += 1;

@@ -9,7 +9,7 @@ use iono_chain::{ChainError, Follower, MAX_REST, Update};
 use iono_primitives::TokenId;
 use iono_tasks::Backoff;
 use iono_telemetry::Check;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use crate::earnings;
@@ -30,8 +30,8 @@ const BLOCK_TIMEOUT: Duration = Duration::from_secs(20);
 /// the state of 128 blocks, which are 25 seconds on the fastest chains. After this part of a rest, state is read at the
 /// newest block.
 const MAX_STATE_AGE: Duration = Duration::from_secs(15);
-/// Seconds of the chain's time between two reads of the price feeds, whose answers change without a log of the market.
-const FEED_INTERVAL_SECONDS: u64 = 60;
+/// The chain's time between two reads of the price feeds, whose answers change without a log of the market.
+const FEED_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Follows the chain and keeps the market state current until `token` is cancelled.
 pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, token: CancellationToken) {
@@ -50,7 +50,7 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
                 pending |= apply(&node, update);
                 if let Some(catch_up) = &mut catch_up {
                     // The chain's clock may be ahead of this machine's, and the lease may have begun in this block.
-                    let now = unix_now().max(node.view().head.timestamp + 1);
+                    let now = Timestamp::now().max(node.view().head.time() + Duration::from_secs(1));
                     catch_up.mark_missed_leases(&mut node.market(), now);
                     catch_up.mark_missed_service(&mut node.market());
                 }
@@ -216,7 +216,7 @@ async fn prune(node: &HostNode, pruned: &mut u64) {
 async fn refresh_view(node: &HostNode, pending: PendingRefresh) -> PendingRefresh {
     let mut left = PendingRefresh::default();
     let view = node.view();
-    let are_feeds_old = view.head.timestamp.abs_diff(view.feeds_read_at) >= FEED_INTERVAL_SECONDS;
+    let are_feeds_old = view.head.time().abs_diff(view.feeds_read_at) >= FEED_INTERVAL;
     if pending.tokens || view.tokens.is_empty() {
         left.tokens = read_tokens(node)
             .await
@@ -258,7 +258,7 @@ async fn read_feeds(node: &HostNode) -> Result<(), ReadError> {
     let feeds = node.reader.price_feeds().await?;
     node.change_view(|view| {
         view.feeds = feeds;
-        view.feeds_read_at = view.head.timestamp;
+        view.feeds_read_at = view.head.time();
     });
     Ok(())
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use iono_runtime::{Capabilities, Limit, ProblemKind, RuntimeError};
 use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use nix::sys::statvfs::statvfs;
 use tokio_util::sync::CancellationToken;
 
@@ -126,7 +126,7 @@ fn check_clock(node: &HostNode, check: &Check) {
     if !view.caught_up {
         return;
     }
-    match clock_problem(unix_now(), view.head.timestamp, node.config().bidding.max_clock_skew.0) {
+    match clock_problem(Timestamp::now(), view.head.time(), node.config().bidding.max_clock_skew.0) {
         Some(problem) => check.fail(problem),
         None => check.ok(),
     }

@@ -41,6 +41,7 @@ pub mod detach_note;
 pub mod earnings;
 pub mod ended_leases;
 pub mod engine;
+mod engine_clock;
 pub mod faults;
 pub mod follow;
 mod gpu;
@@ -72,6 +73,8 @@ pub mod startup;
 pub mod stored;
 mod stored_events;
 pub mod subnet;
+#[cfg(test)]
+mod test_times;
 pub mod traffic;
 pub mod transactor;
 mod utc;

@@ -9,11 +9,13 @@ use std::time::Duration;
 
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::Shutdown;
+use iono_time::Timestamp;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::market::host_id::HostId;
 use crate::market::lease::Lease;
+use crate::market::lease_times::LeaseTimes as _;
 use crate::market::state::MarketState;
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 use crate::node::HostNode;
@@ -64,7 +66,7 @@ async fn wait_for_commitments(node: &HostNode) {
     let deadline = Instant::now() + MAX_DELAY;
     let mut logged = Commitments::default();
     loop {
-        let chain_now = node.view().head.timestamp;
+        let chain_now = node.view().head.time();
         let open = Commitments::of(&node.market(), node.host_id, chain_now);
         if open.is_empty() {
             return;
@@ -97,7 +99,7 @@ struct Commitments {
 }
 
 impl Commitments {
-    fn of(market: &MarketState, host_id: HostId, chain_now: u64) -> Self {
+    fn of(market: &MarketState, host_id: HostId, chain_now: Timestamp) -> Self {
         let open_bids = market.orders().values().filter(|tracked| may_win(tracked));
         let is_unconfirmed = |lease: &&Lease| {
             let is_won = market.orders().get(&lease.id.into()).is_some_and(|order| is_won(order, host_id));
@@ -143,9 +145,9 @@ fn is_won(tracked: &TrackedOrder, host_id: HostId) -> bool {
     host_id.includes(HostId { provider, light_node })
 }
 
-fn awaits_confirmation(lease: &Lease, is_won: bool, chain_now: u64) -> bool {
+fn awaits_confirmation(lease: &Lease, is_won: bool, chain_now: Timestamp) -> bool {
     // The facts of a lease are read a moment after its match.
     let Some(facts) = &lease.facts else { return is_won };
     let is_confirmation_mined = lease.sent_in.is_some();
-    lease.state() == LeaseState::Pending && chain_now <= facts.words.end && !is_confirmation_mined
+    lease.state() == LeaseState::Pending && chain_now <= facts.words.end() && !is_confirmation_mined
 }

@@ -8,6 +8,7 @@ use alloy::sol_types::{Eip712Domain, SolStruct as _, SolValue as _, eip712_domai
 use iono_bindings::{Quote, Spec};
 use iono_lease_api::SignedQuote;
 use iono_primitives::{LeaseId, Rate};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// The content of a quote.
@@ -25,8 +26,8 @@ pub struct QuoteTerms {
     /// The new rate.
     #[serde(with = "crate::stored::rate")]
     pub rate: Rate,
-    /// Last second in which the quote can be used, unix time.
-    pub expiry: u64,
+    /// Last second in which the quote can be used.
+    pub expiry: Timestamp,
 }
 
 /// Decodes `abi.encode(Spec)` from a tenant; `None` unless it is the canonical encoding, which the contract
@@ -63,7 +64,7 @@ pub fn sign(
         oldRate: U80::from(terms.old_rate.0),
         specHash: terms.spec_hash,
         rate: U80::from(terms.rate.0),
-        expiry: U40::from(terms.expiry),
+        expiry: U40::from(terms.expiry.as_secs()),
     };
     let signature = key.sign_hash_sync(&quote.eip712_signing_hash(domain))?;
     Ok(SignedQuote {
@@ -72,7 +73,7 @@ pub fn sign(
         old_rate: terms.old_rate.0.to_string(),
         spec_hash: terms.spec_hash,
         rate: terms.rate.0.to_string(),
-        expiry: terms.expiry,
+        expiry: terms.expiry.as_secs(),
         signature: signature.as_bytes().to_vec().into(),
     })
 }
@@ -81,6 +82,7 @@ pub fn sign(
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
+    use crate::test_times::at;
 
     #[test]
     fn the_quote_has_the_contracts_eip712_type() {
@@ -99,7 +101,7 @@ mod tests {
             old_rate: Rate(5),
             spec_hash: B256::repeat_byte(3),
             rate: Rate(9),
-            expiry: 1_000,
+            expiry: at(1_000),
         };
         let first = sign(terms, &key, &domain).unwrap();
         for other in [
@@ -108,7 +110,7 @@ mod tests {
             QuoteTerms { old_rate: Rate(6), ..terms },
             QuoteTerms { spec_hash: B256::ZERO, ..terms },
             QuoteTerms { rate: Rate(8), ..terms },
-            QuoteTerms { expiry: 1_001, ..terms },
+            QuoteTerms { expiry: at(1_001), ..terms },
         ] {
             assert_ne!(sign(other, &key, &domain).unwrap().signature, first.signature, "{other:?}");
         }

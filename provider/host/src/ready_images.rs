@@ -88,7 +88,7 @@ fn is_idle(node: &HostNode) -> bool {
 
 fn is_starting(lease: &Lease) -> bool {
     let is_open = matches!(lease.state(), LeaseState::Pending | LeaseState::Active);
-    is_open && lease.last_running == 0 && lease.failure.is_none()
+    is_open && lease.last_running().is_none() && lease.failure.is_none()
 }
 
 fn note_outcome(node: &HostNode, image: &str, outcome: Result<String, RuntimeError>) {

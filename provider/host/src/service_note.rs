@@ -6,24 +6,27 @@
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use iono_primitives::{LeaseState, ProviderId};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::config::Config;
 use crate::market::lease::Lease;
+use crate::market::lease_times::LeaseTimes as _;
 
 /// A moment at which a daemon has run on these volumes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceNote {
-    /// When the note was written, in unix seconds.
-    pub time: u64,
+    /// When the note was written.
+    pub time: Timestamp,
 }
 
 impl ServiceNote {
-    /// The note that follows `last` at the unix time `now`. It is later even if the clock was set back.
-    pub(crate) fn after(last: Option<Self>, now: u64) -> Self {
-        Self { time: last.map_or(now, |last| now.max(last.time + 1)) }
+    /// The note that follows `last` at the time `now`. It is later even if the clock was set back.
+    pub(crate) fn after(last: Option<Self>, now: Timestamp) -> Self {
+        Self { time: last.map_or(now, |last| now.max(last.time + Duration::from_secs(1))) }
     }
 
     /// Whether a lease was served on other volumes after this note was written.
@@ -31,7 +34,9 @@ impl ServiceNote {
         let Some(facts) = &lease.facts else { return false };
         let could_write = match lease.state() {
             LeaseState::Active | LeaseState::Paused => true,
-            LeaseState::Closed => facts.words.stopped_at > self.time.max(facts.start()),
+            LeaseState::Closed => {
+                facts.words.stopped_at().is_some_and(|closed_at| closed_at > self.time.max(facts.start()))
+            }
             LeaseState::None | LeaseState::Pending => false,
         };
         could_write && lease.served_at > self.time
@@ -86,8 +91,9 @@ mod tests {
     use super::*;
     use crate::market::lease::LeaseFacts;
     use crate::order::LeaseSpec;
+    use crate::test_times::at;
 
-    const NOTE: ServiceNote = ServiceNote { time: 2_000 };
+    const NOTE: ServiceNote = ServiceNote { time: at(2_000) };
 
     #[test]
     fn volumes_went_back_if_their_lease_was_served_after_their_note() {
@@ -112,7 +118,7 @@ mod tests {
                 },
                 manifest_hash: B256::ZERO,
             };
-            let lease = Lease { facts: Some(facts), served_at, ..Lease::new(LeaseId(1), 1) };
+            let lease = Lease { facts: Some(facts), served_at: at(served_at), ..Lease::new(LeaseId(1), 1) };
             assert_eq!(NOTE.has_run_since(&lease), expected, "{case}");
         }
     }
@@ -120,7 +126,7 @@ mod tests {
     #[test]
     fn the_time_of_notes_never_goes_back() {
         let times = [(None, 500), (Some(NOTE), 500), (Some(NOTE), 3_000)]
-            .map(|(last, now)| ServiceNote::after(last, now).time);
-        assert_eq!(times, [500, 2_001, 3_000]);
+            .map(|(last, now)| ServiceNote::after(last, at(now)).time);
+        assert_eq!(times, [500, 2_001, 3_000].map(at));
     }
 }

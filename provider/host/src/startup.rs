@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use iono_database::{Change, SharedStore};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 /// Store namespace for the daemon's own data.
 pub const DAEMON_NAMESPACE: &str = "self";
@@ -20,15 +20,15 @@ pub fn create_private_dir(path: &Path) -> Result<()> {
     builder.recursive(true).mode(0o700).create(path).with_context(|| crate::data_folder::unwritable(path))
 }
 
-/// When a daemon's records begin, unix seconds: the time of its first start on this store.
+/// When a daemon's records begin: the time of its first start on this store.
 ///
 /// # Errors
 /// The store's errors.
-pub async fn records_since(store: &SharedStore) -> Result<u64> {
+pub async fn records_since(store: &SharedStore) -> Result<Timestamp> {
     if let Some(stored) = store.document(DAEMON_NAMESPACE, "records_since").await? {
         return Ok(stored.parse()?);
     }
-    let now = unix_now();
+    let now = Timestamp::now();
     store.change(&[Change::put(DAEMON_NAMESPACE, "records_since", &now)?]).await?;
     Ok(now)
 }

@@ -257,6 +257,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::test_times::at;
 
     #[test]
     fn a_ports_service_is_read_back() {
@@ -280,7 +281,7 @@ mod tests {
         let act = LightNodeMessage::ChangeLease {
             call: 1,
             lease: LeaseId(2),
-            change: LeaseAction::Pause { since: 9 },
+            change: LeaseAction::Pause { since: at(9) },
         };
         let text = serde_json::to_string(&act).unwrap();
         assert_eq!(serde_json::from_str::<LightNodeMessage>(&text).unwrap(), act);

@@ -8,7 +8,7 @@ use iono_runtime::traffic::{TrafficPolicy, TrafficReport};
 use iono_runtime::{EventKind, RuntimeError};
 use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_traffic_limits::TrafficLimits;
 use tokio_util::sync::CancellationToken;
 
@@ -47,7 +47,7 @@ fn policy(node: &HostNode) -> TrafficPolicy {
     let mut policy = TrafficPolicy { retention: config.traffic.retention(), ..TrafficPolicy::default() };
     for (lease, stored) in allowances {
         let is_new = stored.is_none();
-        let allowance = stored.unwrap_or_else(|| Allowance::new(config.traffic_limits(), unix_now()));
+        let allowance = stored.unwrap_or_else(|| Allowance::new(config.traffic_limits(), Timestamp::now()));
         policy.leases.insert(lease, allowance.rules());
         if is_new {
             market.change_lease(lease, |known| known.traffic = Some(allowance));
@@ -79,7 +79,7 @@ async fn count(node: &HostNode) -> Result<Vec<String>, RuntimeError> {
     for (lease, counters) in counters {
         let stored = node.market().leases().get(&lease).and_then(|known| known.traffic.clone());
         let Some(before) = stored else { continue };
-        let after = before.after(&counters, unix_now());
+        let after = before.after(&counters, Timestamp::now());
         for message in after.events(&counters) {
             node.report(lease, EventKind::TrafficLimit, message);
         }

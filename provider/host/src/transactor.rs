@@ -1,34 +1,37 @@
 //! Changes of leases on chain. A provider's daemon sends them with its hot key; a light node has no hot key and
 //! asks its gateway.
 
+use std::fmt;
+
 use async_trait::async_trait;
 use iono_chain::SendError;
 use iono_lease_api::SignedQuote;
 use iono_primitives::{CloseReason, LeaseId};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::market::lease::LeaseFacts;
 use crate::quote;
 
 /// A change of a lease on chain.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "act", rename_all = "snake_case")]
 pub enum LeaseAction {
     /// Confirms the lease; billing starts.
     Confirm,
     /// Pauses the lease; billing stops.
     Pause {
-        /// Billing stops at this time, in unix seconds.
-        since: u64,
+        /// Billing stops at this time, by the chain's clock.
+        since: Timestamp,
     },
     /// Resumes a paused lease; billing continues.
     Resume,
     /// Gives back past downtime, also of a closed lease. Light nodes do not ask for it.
     Refund {
-        /// The first second of the downtime, in unix seconds.
-        from: u64,
+        /// The first second of the downtime, by the chain's clock.
+        from: Timestamp,
         /// The second after the downtime's last one.
-        to: u64,
+        to: Timestamp,
     },
     /// Closes the lease before its end.
     Close {
@@ -37,6 +40,20 @@ pub enum LeaseAction {
     },
     /// Closes the lease after its end.
     Expire,
+}
+
+// Logs show an action in this form, with its times as plain numbers.
+impl fmt::Debug for LeaseAction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Confirm => write!(f, "Confirm"),
+            Self::Pause { since } => write!(f, "Pause {{ since: {since} }}"),
+            Self::Resume => write!(f, "Resume"),
+            Self::Refund { from, to } => write!(f, "Refund {{ from: {from}, to: {to} }}"),
+            Self::Close { reason } => write!(f, "Close {{ reason: {reason:?} }}"),
+            Self::Expire => write!(f, "Expire"),
+        }
+    }
 }
 
 /// Why a change or a signature failed.

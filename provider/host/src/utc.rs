@@ -2,23 +2,25 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use iono_time::{HOUR, MINUTE};
+use iono_time::{HOUR, MINUTE, Timestamp};
 
-/// Unix seconds as `2027-01-05T03:20:11Z`.
-pub(crate) fn format(unix_seconds: u64) -> String {
+/// Writes a time as `2027-01-05T03:20:11Z`.
+pub(crate) fn format(time: Timestamp) -> String {
     // The formatter fails beyond the year 9999.
-    let time = UNIX_EPOCH + Duration::from_secs(unix_seconds.min(u32::MAX.into()));
+    let time = UNIX_EPOCH + Duration::from_secs(time.as_secs().min(u32::MAX.into()));
     humantime::format_rfc3339_seconds(time).to_string()
 }
 
-/// Reads a time such as `2027-01-05 03:20:11` as unix seconds. It is in UTC unless it ends in an offset.
-pub(crate) fn parse(text: &str) -> Result<u64, String> {
+/// Reads a time such as `2027-01-05 03:20:11`. It is in UTC unless it ends in an offset.
+pub(crate) fn parse(text: &str) -> Result<Timestamp, String> {
     let read = || {
         let (local, offset_seconds) = split_offset(text.trim())?;
         let local = humantime::parse_rfc3339_weak(local.trim_end_matches("UTC").trim_end()).ok()?;
         local.duration_since(UNIX_EPOCH).ok()?.as_secs().checked_add_signed(-offset_seconds)
     };
-    read().ok_or_else(|| "write 2027-01-05 03:20:11 for UTC, or 2027-01-05 04:20:11 +0100".to_owned())
+    read()
+        .map(Timestamp::from_secs)
+        .ok_or_else(|| "write 2027-01-05 03:20:11 for UTC, or 2027-01-05 04:20:11 +0100".to_owned())
 }
 
 /// Splits `+0100`, `+01:00` or `+01` off a time, and returns it in seconds.

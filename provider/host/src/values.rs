@@ -68,6 +68,13 @@ impl Seconds {
     pub const fn millis(millis: u64) -> Self {
         Self(Duration::from_millis(millis))
     }
+
+    /// The duration without its fraction of a second. A rule that compares it with the time between two
+    /// [`iono_time::Timestamp`]s uses this, since those have no fractions either.
+    #[must_use]
+    pub const fn whole(self) -> Duration {
+        Duration::from_secs(self.0.as_secs())
+    }
 }
 
 /// Whether an out-of-range quantity is zero, which is valid in settings but not in orders.

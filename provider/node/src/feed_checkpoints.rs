@@ -8,14 +8,14 @@ use iono_bindings::{FeedReading, IPriceFeeds};
 use iono_chain::Sender;
 use iono_host::node::HostNode;
 use iono_tasks::Periodic;
-use iono_time::HOUR;
+use iono_time::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use crate::transactor::send_again;
 
 /// Interval at which the checkpoints of the price feeds are checked. One transaction serves the whole market. Providers
 /// look seldom, so that few of them send it in the same block.
-const INTERVAL: Duration = Duration::from_secs(HOUR);
+const INTERVAL: Duration = Duration::from_hours(1);
 /// The interval until the daemon knows the feeds and can send.
 const STARTUP_INTERVAL: Duration = Duration::from_secs(2);
 /// The drift of a feed, in percent, from which its checkpoint is renewed. The checkpoint is also the price during a
@@ -36,7 +36,7 @@ pub(crate) async fn run(node: Arc<HostNode>, sender: Sender, token: Cancellation
             if feed.answer.is_zero() {
                 tracing::warn!(token = id, "a price feed has no recent answer, so bids use its checkpoint");
             }
-            if !is_due(&feed, view.head.timestamp) {
+            if !is_due(&feed, view.head.time()) {
                 continue;
             }
             let call = IPriceFeeds::moveCheckpointCall { token: U256::from(id) };
@@ -47,10 +47,11 @@ pub(crate) async fn run(node: Arc<HostNode>, sender: Sender, token: Cancellation
     }
 }
 
-fn is_due(feed: &FeedReading, now: u64) -> bool {
+fn is_due(feed: &FeedReading, now: Timestamp) -> bool {
     let checkpoint: u128 = feed.checkpoint.to();
     let drift = checkpoint.abs_diff(feed.price.to());
-    now >= feed.checkpointFrom.to::<u64>() && drift * 100 >= checkpoint * MIN_DRIFT_PERCENT
+    let may_move_from = Timestamp::from_secs(feed.checkpointFrom.to());
+    now >= may_move_from && drift * 100 >= checkpoint * MIN_DRIFT_PERCENT
 }
 
 #[cfg(test)]
@@ -58,6 +59,7 @@ mod tests {
     use alloy::primitives::aliases::{U40, U80};
 
     use super::*;
+    use crate::test_times::at;
 
     #[test]
     fn a_feeds_checkpoint_moves_once_it_may_and_the_price_has_drifted() {
@@ -70,7 +72,7 @@ mod tests {
                 checkpointFrom: U40::from(7),
                 ..FeedReading::default()
             };
-            assert_eq!(is_due(&feed, now), expected, "{price} at {now}");
+            assert_eq!(is_due(&feed, at(now)), expected, "{price} at {now}");
         }
     }
 }

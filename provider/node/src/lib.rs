@@ -37,6 +37,8 @@ pub mod settlement;
 mod speed;
 mod stages;
 pub mod stake;
+#[cfg(test)]
+mod test_times;
 mod tokens;
 pub mod transactor;
 pub mod version;

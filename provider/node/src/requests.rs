@@ -11,6 +11,7 @@ use iono_host::market::reader::ChainReader;
 use iono_host::market::state::MarketState;
 use iono_lease_api::Notice;
 use iono_primitives::{CloseReason, LeaseId, ProviderId, TokenId};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -88,7 +89,7 @@ pub async fn cash_out(
 /// The leases that a cash-out settles. One whose tenant may be owed downtime waits for the daemon to give that back.
 #[must_use]
 pub fn leases_to_settle(market: &MarketState) -> Vec<LeaseId> {
-    let now = iono_time::unix_now();
+    let now = Timestamp::now();
     let leases = market.leases().values().filter(|lease| !lease.is_done() && lease.may_be_settled(now));
     leases.map(|lease| lease.id).collect()
 }

@@ -11,11 +11,12 @@ use alloy::primitives::U256;
 use iono_bindings::{IEscrow, ILeaseBook, LeaseWords, TokenWord};
 use iono_chain::{SendError, Sender};
 use iono_database::{Change, StoreError};
+use iono_host::market::lease_times::LeaseTimes as _;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseId, LeaseState, ProviderId, TokenId};
 use iono_tasks::Periodic;
 use iono_telemetry::fail_point;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
@@ -33,11 +34,11 @@ const LEASES_PER_TRANSACTION: usize = 50;
 /// Namespace and key of the schedule in the store.
 const SCHEDULE_KEY: (&str, &str) = ("treasury", "schedule");
 
-/// When leases were settled and ledgers cashed out last, in unix seconds.
+/// When leases were settled and ledgers cashed out last.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct LastRuns {
-    settled: u64,
-    cashed_out: u64,
+    settled: Timestamp,
+    cashed_out: Timestamp,
 }
 
 /// Why a settlement or cash-out failed.
@@ -85,7 +86,7 @@ pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) 
 
 /// Settles and cashes out if it is time.
 async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError> {
-    let (config, now) = (node.config(), unix_now());
+    let (config, now) = (node.config(), Timestamp::now());
     let stored = node.store.document(SCHEDULE_KEY.0, SCHEDULE_KEY.1).await?;
     // The intervals start with the first run, so that a new provider does not begin with a transaction.
     let fresh = LastRuns { settled: now, cashed_out: now };
@@ -94,12 +95,12 @@ async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError
     let mut settled_in = 0;
     // The time of the last run is part of each transaction's idempotency key, and is stored only at the end. So a run
     // that is repeated after a crash continues the same transactions.
-    if now.saturating_sub(last_runs.settled) >= config.money.settle_every.0.as_secs() {
+    if now.saturating_duration_since(last_runs.settled) >= config.money.settle_every.whole() {
         let leases = worth_settling(node, config.money.min_settle).await?;
         settled_in = settle(sender, &node.reader, &leases, last_runs.settled).await?;
         last_runs.settled = now;
     }
-    if now.saturating_sub(last_runs.cashed_out) >= config.money.cash_out_every.0.as_secs() {
+    if now.saturating_duration_since(last_runs.cashed_out) >= config.money.cash_out_every.whole() {
         // A token that is not accepted any more may still have earnings.
         let tokens = node.reader.token_ids().await?;
         // The ledgers are read no earlier than the settlement's block, so that the cash-out counts what it has added.
@@ -115,27 +116,27 @@ async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError
 
 /// Leases whose settlement is worth its gas; the rest of a closed lease always is.
 async fn worth_settling(node: &HostNode, minimum: Dollars) -> Result<Vec<LeaseId>, SettlementError> {
-    let (view, holdback) = (node.view(), node.reader.holdback().await?);
+    let view = node.view();
+    let holdback = Duration::from_secs(node.reader.holdback().await?);
     // The contract keeps a lease's last seconds back for refunds, so they do not count towards the minimum.
-    let until = view.head.timestamp.saturating_sub(holdback);
+    let until = view.head.time() - holdback;
     let leases: Vec<Lease> = node.market().leases().values().cloned().collect();
     // A lease with downtime that is not given back yet is left out, since no pause can reach into settled time.
     let worth = |lease: &Lease| {
-        let facts = lease.facts.as_ref().filter(|_| lease.may_be_settled(unix_now()))?;
+        let facts = lease.facts.as_ref().filter(|_| lease.may_be_settled(Timestamp::now()))?;
         let token = view.tokens.get(usize::from(facts.words.token))?;
         is_worth_settling(&facts.words, token, until, minimum).then_some(lease.id)
     };
     Ok(leases.iter().filter_map(worth).collect())
 }
 
-fn is_worth_settling(words: &LeaseWords, token: &TokenWord, until: u64, minimum: Dollars) -> bool {
+fn is_worth_settling(words: &LeaseWords, token: &TokenWord, until: Timestamp, minimum: Dollars) -> bool {
     match words.lease_state() {
-        Some(LeaseState::Closed) => words.payable_seconds() > 0 && until > words.settled_to,
+        Some(LeaseState::Closed) => words.payable_seconds() > 0 && until > words.settled_to(),
         Some(LeaseState::Active | LeaseState::Paused) => {
             // The contract settles a paused lease only up to its pause.
-            let billed_to = if words.stopped_at == 0 { words.end } else { words.stopped_at };
-            let seconds = until.min(billed_to).saturating_sub(words.settled_to);
-            let earned = words.rate().gross(seconds, words.decimals);
+            let unsettled = until.min(words.billed_until()).saturating_duration_since(words.settled_to());
+            let earned = words.rate().gross(unsettled.as_secs(), words.decimals);
             !earned.is_zero() && dollars(earned, token) >= minimum
         }
         _ => false,
@@ -161,7 +162,7 @@ pub async fn settle_and_cash_out(
     leases: &[LeaseId],
     tokens: &[TokenId],
 ) -> Result<Vec<CashedOut>, SettlementError> {
-    let round = unix_now();
+    let round = Timestamp::now();
     let settled_in = settle(sender, reader, leases, round).await?;
     let reader = reader.at_newest().await?.at_or_after(settled_in);
     cash_out(sender, &reader, me, tokens, Dollars::default(), round).await
@@ -173,7 +174,7 @@ async fn settle(
     sender: &Sender,
     reader: &ChainReader,
     leases: &[LeaseId],
-    round: u64,
+    round: Timestamp,
 ) -> Result<u64, SettlementError> {
     let mut settled_in = 0;
     for batch in leases.chunks(LEASES_PER_TRANSACTION) {
@@ -200,7 +201,7 @@ async fn cash_out(
     me: ProviderId,
     tokens: &[TokenId],
     minimum: Dollars,
-    round: u64,
+    round: Timestamp,
 ) -> Result<Vec<CashedOut>, SettlementError> {
     let mut done = Vec::new();
     for token in tokens.iter().copied() {
@@ -225,6 +226,7 @@ async fn cash_out(
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
+    use crate::test_times::at;
 
     #[test]
     fn the_time_after_a_pause_is_not_worth_settling() {
@@ -241,9 +243,9 @@ mod tests {
         let paused_at = |stopped_at| LeaseWords { state: LeaseState::Paused.code(), stopped_at, ..running };
         let minimum = Dollars::parse("50").unwrap();
 
-        assert!(is_worth_settling(&running, &token, 500, minimum));
-        assert!(is_worth_settling(&paused_at(200), &token, 500, minimum));
-        assert!(!is_worth_settling(&paused_at(100), &token, 500, minimum));
+        assert!(is_worth_settling(&running, &token, at(500), minimum));
+        assert!(is_worth_settling(&paused_at(200), &token, at(500), minimum));
+        assert!(!is_worth_settling(&paused_at(100), &token, at(500), minimum));
     }
 
     #[test]

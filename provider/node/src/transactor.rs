@@ -85,6 +85,7 @@ impl LeaseTransactor for HotKeyTransactor {
                 mined
             }
             LeaseAction::Pause { since } => {
+                let since = since.as_secs();
                 let call = ILeaseBook::pauseCall { lease: id, since: U256::from(since) };
                 fail_point("provider.pause.before_send");
                 // Two pauses can be dated back to the same second.
@@ -101,6 +102,7 @@ impl LeaseTransactor for HotKeyTransactor {
                 mined
             }
             LeaseAction::Refund { from, to } => {
+                let (from, to) = (from.as_secs(), to.as_secs());
                 let call =
                     ILeaseBook::refundDowntimeCall { lease: id, from: U256::from(from), to: U256::from(to) };
                 let mined = self.send(&format!("refund:{lease}:{from}:{to}"), call).await?;

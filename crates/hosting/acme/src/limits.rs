@@ -2,58 +2,64 @@
 //! three hours and 5 failed validations of a name in an hour, and issues 5 certificates for a name in a week.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use iono_time::{DAY, HOUR};
+use iono_time::{Timestamp, days};
 use serde::{Deserialize, Serialize};
 
 const MAX_ORDERS_IN_THREE_HOURS: usize = 200;
 /// Maximum number of certificate orders for one lease in three hours, so that it cannot use up the orders of all.
 const MAX_ORDERS_OF_LEASE_IN_THREE_HOURS: usize = 20;
-/// The wait after a failure. It doubles with each further one, up to a day.
-const FIRST_WAIT: u64 = HOUR / 4;
+/// The wait after a failure. It doubles with each further one, up to [`MAX_WAIT`].
+const FIRST_WAIT: Duration = Duration::from_mins(15);
+const MAX_WAIT: Duration = days(1);
+/// How long an order counts towards the limits on the number of orders.
+const ORDER_WINDOW: Duration = Duration::from_hours(3);
 /// The wait after a success, in case the certificate is lost or lives for hours.
-const WAIT_AFTER_SUCCESS: u64 = 2 * DAY;
+const WAIT_AFTER_SUCCESS: Duration = days(2);
 
-/// The orders that still count. Times are unix seconds.
+/// The orders that still count.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct RateLimits {
     /// The time of each order, and the number of the lease that it was for.
-    orders: Vec<(u64, u64)>,
+    orders: Vec<(Timestamp, u64)>,
     names: BTreeMap<String, Wait>,
 }
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Wait {
     failures: u32,
-    until: u64,
+    until: Timestamp,
 }
 
 impl RateLimits {
-    pub(crate) fn allows(&self, host: &str, lease: u64, now: u64) -> bool {
-        let recent = || self.orders.iter().filter(|(at, _)| now < at + 3 * HOUR);
+    pub(crate) fn allows(&self, host: &str, lease: u64, now: Timestamp) -> bool {
+        let recent = || self.orders.iter().filter(|(at, _)| now < *at + ORDER_WINDOW);
         self.names.get(host).is_none_or(|wait| now >= wait.until)
             && recent().count() < MAX_ORDERS_IN_THREE_HOURS
             && recent().filter(|(_, of)| *of == lease).count() < MAX_ORDERS_OF_LEASE_IN_THREE_HOURS
     }
 
     /// Counts an order as failed.
-    pub(crate) fn record_order(&mut self, host: &str, lease: u64, now: u64) {
-        self.orders.retain(|(at, _)| now < at + 3 * HOUR);
+    pub(crate) fn record_order(&mut self, host: &str, lease: u64, now: Timestamp) {
+        self.orders.retain(|(at, _)| now < *at + ORDER_WINDOW);
         self.orders.push((now, lease));
-        self.names.retain(|_, wait| now < wait.until + DAY);
+        self.names.retain(|_, wait| now < wait.until + MAX_WAIT);
         let wait = self.names.entry(host.to_owned()).or_default();
-        *wait =
-            Wait { until: now + (FIRST_WAIT << wait.failures.min(16)).min(DAY), failures: wait.failures + 1 };
+        let backoff = FIRST_WAIT * 2_u32.pow(wait.failures.min(16));
+        *wait = Wait { until: now + backoff.min(MAX_WAIT), failures: wait.failures + 1 };
     }
 
-    pub(crate) fn record_success(&mut self, host: &str, now: u64) {
+    pub(crate) fn record_success(&mut self, host: &str, now: Timestamp) {
         self.names.insert(host.to_owned(), Wait { failures: 0, until: now + WAIT_AFTER_SUCCESS });
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use iono_time::{DAY, HOUR};
+
     use super::*;
 
     /// The times of the orders in a week in which one is made each minute that allows it.
@@ -61,11 +67,12 @@ mod tests {
         let mut limits = RateLimits::default();
         let order = |now: &u64| {
             let (host, lease) = next(*now);
-            let is_allowed = limits.allows(&host, lease, *now);
+            let now = Timestamp::from_secs(*now);
+            let is_allowed = limits.allows(&host, lease, now);
             if is_allowed {
-                limits.record_order(&host, lease, *now);
+                limits.record_order(&host, lease, now);
                 if succeeds {
-                    limits.record_success(&host, *now);
+                    limits.record_success(&host, now);
                 }
             }
             is_allowed

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use iono_proxy::tls::{Certificate, Certificates};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use crate::authority::{Authority, AuthoritySettings};
 use crate::limits::RateLimits;
@@ -42,7 +42,7 @@ impl Orders {
     /// Whether the rate limits allow an order now. Each lease has a limit of its own.
     #[must_use]
     pub fn is_allowed(&self, host: &str, lease: u64, now: u64) -> bool {
-        self.limits.allows(host, lease, now)
+        self.limits.allows(host, lease, Timestamp::from_secs(now))
     }
 
     /// Orders a certificate and stores it. Meanwhile, `served` has the answer to the authority's challenge.
@@ -51,7 +51,7 @@ impl Orders {
     /// Why the authority has issued none, in its words where it gives some.
     pub async fn order(&mut self, host: &str, lease: u64, served: &Certificates) -> Result<Certificate> {
         // Counted as failed first, so that a crash in between cannot exceed a limit.
-        self.limits.record_order(host, lease, unix_now());
+        self.limits.record_order(host, lease, Timestamp::now());
         self.store.save_limits(&self.limits)?;
         let order = async {
             if self.authority.is_none() {
@@ -63,7 +63,7 @@ impl Orders {
             tokio::time::timeout(ORDER_TIMEOUT, order).await.context("the authority does not answer")??;
         let certificate = Certificate::parse(pem.as_bytes(), pem.as_bytes())?;
         ensure!(certificate.covers(host), "the authority's certificate is for another name");
-        self.limits.record_success(host, unix_now());
+        self.limits.record_success(host, Timestamp::now());
         if let Err(error) =
             self.store.save_certificate(host, &pem).and_then(|()| self.store.save_limits(&self.limits))
         {

@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
-use iono_time::HOUR;
 
 #[cfg(test)]
 mod tests;
 
 /// The longest wait that a registry can ask for. Docker Hub counts pulls over this time.
-const MAX_RETRY_AFTER: Duration = Duration::from_secs(6 * HOUR);
+const MAX_RETRY_AFTER: Duration = Duration::from_hours(6);
 
 /// Parts of the messages of Docker and containerd, in lower case. Neither passes on the status in another form.
 const OUTAGE_MESSAGES: [&str; 17] = [

@@ -19,12 +19,12 @@ use std::time::{Duration, SystemTime};
 use iono_primitives::WalletId;
 use iono_runtime::blobs::BlobDigest;
 use iono_runtime::{RuntimeError, disk_error};
-use iono_time::DAY;
+use iono_time::days;
 
 const CLAIMED: &str = "claimed";
 const SHOWN: &str = "shown";
 /// How long claims stay although no image has their layer. A pull that still runs has made no image yet.
-const GRACE: Duration = Duration::from_secs(DAY);
+const GRACE: Duration = days(1);
 
 /// For whom a registry serves an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

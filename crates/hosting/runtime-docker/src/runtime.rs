@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::try_join_all;
@@ -225,7 +226,7 @@ impl Runtime for DockerRuntime {
 
     async fn retire(&self) -> Result<(), RuntimeError> {
         self.parts.fetched_images.evict(0).await?;
-        self.parts.leases.remove_trials(0).await?;
+        self.parts.leases.remove_trials(Duration::ZERO).await?;
         program_images::remove_all(&self.parts.engine).await?;
         self.parts.traffic.retire()?;
         self.parts.volumes.folder.retire()?;

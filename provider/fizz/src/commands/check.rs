@@ -16,7 +16,7 @@ use iono_host::program::checks::{self, CheckResult, check_result, failed, passed
 use iono_host::program::sources;
 use iono_host::{engine, machine};
 use iono_identity::Pin;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use crate::cli::Common;
 use crate::keys;
@@ -104,7 +104,7 @@ async fn chain(reader: &ChainReader, config: &Config) -> Result<String, String> 
             reader.address_book().chain_id
         ));
     }
-    if let Some(problem) = clock_problem(unix_now(), head.timestamp, config.bidding.max_clock_skew.0) {
+    if let Some(problem) = clock_problem(Timestamp::now(), head.time(), config.bidding.max_clock_skew.0) {
         return Err(problem);
     }
     Ok(format!("chain {id} answers, block {}", head.number))

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::market::host_id::HostId;
+use crate::market::lease_times::LeaseTimes as _;
 use crate::market::reader::ReadError;
 use crate::node::HostNode;
 
@@ -98,7 +99,7 @@ impl Access for ChainAccess {
         if state == LeaseState::None || HostId::of(&words) != self.node.host_id {
             return Ok(None);
         }
-        let over = state != LeaseState::Pending && self.node.view().head.timestamp >= words.end;
+        let over = state != LeaseState::Pending && self.node.view().head.time() >= words.end();
         let open = state != LeaseState::Closed && !over;
         Ok(Some(LeaseParty { wallet: WalletId(words.wallet), open }))
     }

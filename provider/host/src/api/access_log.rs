@@ -14,7 +14,7 @@ use iono_database::{Change, SharedStore, StoreError};
 use iono_lease_api::{AccessRecord, ApiError, Audit, LeaseAccesses, LogAudit, Outcome};
 use iono_primitives::LeaseId;
 use iono_tasks::Periodic;
-use iono_time::{DAY, HOUR, unix_now};
+use iono_time::{Timestamp, days};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
@@ -22,11 +22,11 @@ use tokio_util::sync::CancellationToken;
 use self::history::{History, List};
 use crate::node::HostNode;
 
-/// How long a record is kept once its lease has ended and nobody uses it, in seconds.
-const RETENTION_SECONDS: u64 = 30 * DAY;
+/// How long a record is kept once its lease has ended and nobody uses it.
+const RETENTION: Duration = days(30);
 const SAVE_ALLOWED_EVERY: Duration = Duration::from_secs(1);
 const SAVE_REFUSED_EVERY: Duration = Duration::from_secs(30);
-const PRUNE_EVERY: Duration = Duration::from_secs(HOUR);
+const PRUNE_EVERY: Duration = Duration::from_hours(1);
 /// The namespace with an [`Expiry`] for each record, so that pruning need not read the records.
 const EXPIRIES: &str = "accesses-expiry";
 
@@ -41,12 +41,12 @@ fn namespace(list: List) -> &'static str {
 #[derive(Serialize, Deserialize)]
 struct Expiry {
     lease: LeaseId,
-    /// When the record expires, in unix seconds.
-    at: u64,
+    /// When the record expires.
+    at: Timestamp,
 }
 
-fn renew(lease: LeaseId, now: u64) -> Result<Change, StoreError> {
-    Change::put(EXPIRIES, lease, &Expiry { lease, at: now + RETENTION_SECONDS })
+fn renew(lease: LeaseId, now: Timestamp) -> Result<Change, StoreError> {
+    Change::put(EXPIRIES, lease, &Expiry { lease, at: now + RETENTION })
 }
 
 /// Names one list of one lease.
@@ -99,7 +99,7 @@ impl AccessLog {
         let mut rounds = Periodic::starting_now(PRUNE_EVERY).until(&self.shutdown);
         while rounds.next().await {
             let current = node.market().leases().keys().copied().collect();
-            if let Err(error) = self.prune(&current, unix_now()).await {
+            if let Err(error) = self.prune(&current, Timestamp::now()).await {
                 tracing::warn!(%error, "old records of accesses are not deleted yet");
             }
         }
@@ -125,7 +125,7 @@ impl AccessLog {
         history.append(id.list, new);
         let mut changes = vec![Change::put(namespace(id.list), id.lease, &history)?];
         if id.list == List::Allowed {
-            changes.push(renew(id.lease, unix_now())?);
+            changes.push(renew(id.lease, Timestamp::now())?);
         }
         self.store.change(&changes).await
     }
@@ -146,7 +146,7 @@ impl AccessLog {
     }
 
     /// Keeps the records of the `current` leases, and deletes the others once they have expired.
-    async fn prune(&self, current: &HashSet<LeaseId>, now: u64) -> Result<(), StoreError> {
+    async fn prune(&self, current: &HashSet<LeaseId>, now: Timestamp) -> Result<(), StoreError> {
         let _saving = self.saving.lock().await;
         self.recorded.lock().extend(current);
         let mut changes = current.iter().map(|lease| renew(*lease, now)).collect::<Result<Vec<_>, _>>()?;

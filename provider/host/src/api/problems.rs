@@ -6,9 +6,10 @@ use std::collections::BTreeSet;
 use iono_lease_api::{CrashWarning, Problem};
 use iono_manifest::{Protocol, Service};
 use iono_runtime::{ObservedLease, ObservedService, Replica, ReplicaState, now};
-use iono_time::machine_unix_now;
+use iono_time::{MINUTE, Timestamp};
 
 use crate::config::Leases;
+use crate::engine_clock;
 use crate::lease::crashes::{self, CrashingService};
 use crate::lease::workload::is_running;
 use crate::market::lease::{FailureDetail, FailureKind, WorkloadFailure};
@@ -137,22 +138,24 @@ fn no_answer_problem(service: &Service, replica: &Replica) -> Problem {
     problem(Problem::NO_ANSWER, format!("it runs for {seconds} s, and {what}"))
 }
 
-/// Warnings about services that crash repeatedly, by name. `notice_at` is when the tenant was first warned; 0 for
-/// never.
+/// Warnings about services that crash repeatedly, by name. `notice_at` is when the tenant was first warned, or
+/// [`Timestamp::EPOCH`] for never.
 #[must_use]
 pub fn crash_warnings(
     observed: &ObservedLease,
     limits: &Leases,
-    notice_at: u64,
+    notice_at: Timestamp,
 ) -> Vec<(String, CrashWarning)> {
     let others_serve = is_running(observed);
     let warning = |one: CrashingService<'_>| {
         let last = one.last_exit.map(|exit| format!(", last with code {} ({})", exit.code, exit.reason));
         let limit = limits.crash_limit;
         let end = if others_serve {
-            let notice = limits.crash_notice.0.as_secs();
-            let since = if notice_at > one.crashes.since / 1_000 { notice_at } else { machine_unix_now() };
-            let left = (since + notice).saturating_sub(machine_unix_now()).div_ceil(60);
+            let now = engine_clock::now();
+            let is_warned = notice_at > engine_clock::from_millis(one.crashes.since);
+            let warned_at = if is_warned { notice_at } else { now };
+            let closes_at = warned_at + limits.crash_notice.0;
+            let left = closes_at.saturating_duration_since(now).as_secs().div_ceil(MINUTE);
             format!("the provider closes the whole lease at {limit}, though not within the next {left} min")
         } else {
             format!("the provider closes the lease at {limit}")
@@ -176,6 +179,7 @@ mod tests {
     use iono_runtime::{Crashes, Exit, ExitReason};
 
     use super::*;
+    use crate::test_times::at;
 
     fn service() -> Service {
         let text = include_str!("../../../../examples/hello.yaml");
@@ -205,7 +209,7 @@ mod tests {
     fn failure(kind: FailureKind, subject: Option<&str>) -> WorkloadFailure {
         let message = "the registry's words".to_owned();
         WorkloadFailure {
-            since: 1,
+            since: at(1),
             kind,
             message,
             subject: subject.map(str::to_owned),
@@ -262,8 +266,9 @@ mod tests {
             services: vec![worker],
             has_manifest: true,
         };
-        let words =
-            |observed: &ObservedLease| crash_warnings(observed, &Leases::default(), 0)[0].1.message.clone();
+        let words = |observed: &ObservedLease| {
+            crash_warnings(observed, &Leases::default(), Timestamp::EPOCH)[0].1.message.clone()
+        };
         let alone = words(&observed);
         assert!(alone.contains("`worker` ended 5 times in a row, last with code 1"), "{alone}");
         assert!(alone.contains("closes the lease at 10"), "{alone}");

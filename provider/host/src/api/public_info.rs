@@ -8,7 +8,7 @@ use iono_lease_api::{
 };
 use iono_manifest::LeaseManifest;
 use iono_primitives::{OrderId, StorageClass};
-use iono_time::{DAY, unix_now};
+use iono_time::{Timestamp, days};
 
 use crate::capacity::Gpu;
 use crate::config::{Config, Engine};
@@ -31,7 +31,7 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
     let free = node.free_capacity(&node.market(), None);
     let (addresses, free_addresses) = node.addresses.count();
     let is_draining = view.profile.flags & profile_flags::DRAINING != 0;
-    let notice = is_draining.then(|| notice(&view, unix_now()));
+    let notice = is_draining.then(|| notice(&view, Timestamp::now()));
     let renewal = view.spending_keys.map(|_| Hosting::RENEWAL.to_owned());
     // A gateway renews the leases of its light nodes, whichever release these run.
     let renewal_of_light_nodes = renewal.clone().filter(|_| config.subnet.is_some());
@@ -73,9 +73,10 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
 
 /// The notice of a provider that drains. An owner can end and begin a drain without the daemon, which then still has
 /// the time of the earlier one. So a time that is long past is left out.
-fn notice(view: &View, now: u64) -> Notice {
-    let maintenance_at = view.notice.maintenance_at.filter(|time| now < time + DAY);
-    Notice { maintenance_at, maintenance_until: view.maintenance_until(now) }
+fn notice(view: &View, now: Timestamp) -> Notice {
+    let maintenance_at =
+        view.notice.maintenance_at.filter(|time| now < Timestamp::from_secs(*time) + days(1));
+    Notice { maintenance_at, maintenance_until: view.maintenance_until(now).map(Timestamp::as_secs) }
 }
 
 /// What this host serves beyond the first release.

@@ -18,13 +18,14 @@ use iono_lease_api::{
 };
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::fail_point;
-use iono_time::machine_unix_now;
+use iono_time::Timestamp;
 use tokio::sync::Semaphore;
 use tracing::instrument;
 
 use super::stream::{self, api_error};
 use super::{public_info, stats, status};
 use crate::earnings::{self, PublishedEarnings};
+use crate::engine_clock;
 use crate::faults::Subject;
 use crate::lease::abuse::AbuseRecord;
 use crate::lease::actions::RouterUpdater;
@@ -112,9 +113,10 @@ impl LeaseApiService {
     fn note_warning(&self, status: &LeaseStatus) {
         let is_warned = status.services.iter().any(|service| service.crash_warning.is_some());
         let mut market = self.node.market();
-        let notice_at = market.leases().get(&status.lease).map_or(0, |lease| lease.crash_notice_at);
-        if is_warned != (notice_at > 0) {
-            let now = if is_warned { machine_unix_now() } else { 0 };
+        let notice_at =
+            market.leases().get(&status.lease).map_or(Timestamp::EPOCH, |lease| lease.crash_notice_at);
+        if is_warned != (notice_at > Timestamp::EPOCH) {
+            let now = if is_warned { engine_clock::now() } else { Timestamp::EPOCH };
             market.change_lease(status.lease, |lease| lease.crash_notice_at = now);
         }
     }

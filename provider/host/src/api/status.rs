@@ -1,6 +1,7 @@
 //! A lease's status for its tenant: state on chain, services, addresses, and remaining paid time.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use iono_lease_api::{
     LastExit, LeaseStatus, MoneyWarning, PausedReason, PortStatus, Problem, ReplicaState, ReplicaStatus,
@@ -10,7 +11,7 @@ use iono_manifest::LeaseManifest;
 use iono_primitives::{CloseReason, LeaseId, LeaseState};
 use iono_router::{Protocol, Route};
 use iono_runtime::{self as runtime, ObservedLease, ObservedService};
-use iono_time::DAY;
+use iono_time::{Timestamp, days};
 
 use super::problems;
 use crate::config::Leases;
@@ -19,11 +20,12 @@ use crate::lease::reconcile::restore::has_persistent_volume;
 use crate::lease::workload::{WorkloadState, workload_state};
 use crate::lease::{ending, holds};
 use crate::market::lease::{ARBITER, Lease, LeaseFacts};
+use crate::market::lease_times::LeaseTimes as _;
 use crate::node::HostNode;
 use crate::public_addresses::{self, IngressName, PublicAddress};
 
 /// For how long a tenant is warned of a restore. It may not look every day.
-const RESTORE_WARNING_SECONDS: u64 = 7 * DAY;
+const RESTORE_WARNING: Duration = days(7);
 
 /// Builds a lease's status.
 #[must_use]
@@ -36,17 +38,17 @@ pub fn status(
 ) -> LeaseStatus {
     let (words, known) = (&facts.words, node.market().leases().get(&lease).cloned());
     let state = words.lease_state().unwrap_or(LeaseState::None);
-    let now = node.view().head.timestamp;
+    let now = node.view().head.time();
     let runs = matches!(state, LeaseState::Active | LeaseState::Paused);
-    let seconds_left = if runs { words.end.saturating_sub(now) } else { 0 };
-    let kept = known.as_ref().filter(|known| ending::is_kept(known, iono_time::unix_now()));
+    let seconds_left = if runs { words.end().saturating_duration_since(now).as_secs() } else { 0 };
+    let kept = known.as_ref().filter(|known| ending::is_kept(known, Timestamp::now()));
     let mut status = LeaseStatus {
         lease,
         state,
         close_reason: words.close_reason().filter(|reason| *reason != CloseReason::None),
         paused_reason: (state == LeaseState::Paused)
             .then(|| paused_reason(words.paused_by, manifest.is_some())),
-        started_at: (words.settled_to != 0).then(|| facts.start()),
+        started_at: (words.settled_to != 0).then(|| facts.start().as_secs()),
         ends_at: (words.settled_to != 0).then_some(words.end),
         seconds_left,
         manifest_hash: manifest.map(SaltedManifest::hash),
@@ -73,7 +75,7 @@ pub fn status(
             .flatten()
             .into_iter()
             .collect(),
-        volumes_kept_until: kept.and_then(|lease| lease.kept).map(|kept| kept.until),
+        volumes_kept_until: kept.and_then(|lease| lease.kept).map(|kept| kept.until.as_secs()),
     };
     if manifest.is_none() && kept.is_some() {
         // Without the manifest, nothing says which of the services had the volumes.
@@ -87,7 +89,7 @@ pub fn status(
 /// The time of the backup that a lease's volumes went back to, as long as its tenant is warned of that.
 fn volumes_restored_to(node: &HostNode, lease: LeaseId) -> Option<u64> {
     let restore = node.market().leases().get(&lease)?.restore?;
-    (iono_time::unix_now() < restore.noticed_at + RESTORE_WARNING_SECONDS).then_some(restore.backup_at)
+    (Timestamp::now() < restore.noticed_at + RESTORE_WARNING).then_some(restore.backup_at.as_secs())
 }
 
 /// Shows the owner's decision against a lease as the problem of every service, since clients of all releases show
@@ -168,7 +170,7 @@ fn add_problems(
     let is_settled = workload_state(observed, &hash) == WorkloadState::Ready;
     let failure = known.and_then(|lease| lease.failure.as_ref()).filter(|_| !is_settled);
     let diagnosis = problems::LeaseDiagnosis { hash: &hash, failure };
-    let notice_at = known.map_or(0, |lease| lease.crash_notice_at);
+    let notice_at = known.map_or(Timestamp::EPOCH, |lease| lease.crash_notice_at);
     let warnings =
         observed.map(|observed| problems::crash_warnings(observed, limits, notice_at)).unwrap_or_default();
     for (service, asked) in services.iter_mut().zip(&sent.manifest().services) {

@@ -3,7 +3,7 @@
 
 use iono_bindings::{ProfileWord, TokenWord};
 use iono_matching::eligibility::MachineKind;
-use iono_primitives::Rate;
+use iono_primitives::{Rate, WalletId};
 
 use super::eligible;
 use crate::config::Bidding;
@@ -106,8 +106,9 @@ fn check_owner_rules(order: &Order, context: &BidContext<'_>) -> Result<(), Reas
             format!("{} s, the longest lease taken here is {longest} s", words.duration),
         ));
     }
-    let denied = rules.deny_wallets.contains(&words.wallet);
-    if denied || !(rules.allow_wallets.is_empty() || rules.allow_wallets.contains(&words.wallet)) {
+    let wallet = WalletId(words.wallet);
+    let denied = rules.deny_wallets.contains(&wallet);
+    if denied || !(rules.allow_wallets.is_empty() || rules.allow_wallets.contains(&wallet)) {
         return Err(Reason::new("owner", format!("escrow account {} is not served here", words.wallet)));
     }
     if context.held >= rules.max_leases as usize {
@@ -219,8 +220,8 @@ mod tests {
             (decision(&dear, |_| {}), "price: 0.012/h tokens asked here, the order pays at most 0.011/h"),
             (decision(&order(), |v| v.rules.max_duration = Seconds::secs(60)), "duration: 3600 s"),
             (decision(&order(), |v| v.rules.enabled = false), "switched bidding off"),
-            (decision(&order(), |v| v.rules.deny_wallets = vec![1]), "escrow account 1"),
-            (decision(&order(), |v| v.rules.allow_wallets = vec![2]), "escrow account 1"),
+            (decision(&order(), |v| v.rules.deny_wallets = vec![WalletId(1)]), "escrow account 1"),
+            (decision(&order(), |v| v.rules.allow_wallets = vec![WalletId(2)]), "escrow account 1"),
             (decision(&order(), |v| v.held = 200), "all 200 lease places"),
             (decision(&order(), |v| v.head = 12), "time: too late: bidding closed"),
             (decision(&order(), |v| v.token = None), "not enabled"),

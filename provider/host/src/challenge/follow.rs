@@ -17,6 +17,7 @@ use iono_challenge::{Network, ProviderResult};
 use iono_database::{Change, StoreError, StoredLog};
 use iono_slots::{Deployment, FirstBlocks, RestTimer, Snapshots, now, read_seed, sleep_until};
 use iono_tasks::Backoff;
+use iono_time::Timestamp;
 
 use super::Challenges;
 use super::assignment::Assignment;
@@ -221,7 +222,7 @@ impl ChainFollower {
         let token = challenges.token.child_token();
         let slot = Arc::new(ActiveSlot::open(assignment, challenges.store.clone(), token).await?);
         if slot.assignment.terms().is_some_and(|terms| terms.needs_next_pass) {
-            challenges.node.challenge_room.expect_at(slot.times.end);
+            challenges.node.challenge_room.expect_at(Timestamp::from_secs(slot.times.end));
         }
         challenges.set_current(Some(Arc::clone(&slot)));
         if is_challenged {

@@ -1,6 +1,7 @@
 //! The owner's rules: what is kept and offered, which orders are bid on, time limits of leases, and when money is
 //! collected.
 
+use iono_primitives::WalletId;
 use serde::{Deserialize, Serialize};
 
 use crate::values::{Cores, Dollars, Mebibytes, Seconds};
@@ -46,9 +47,9 @@ pub struct Bidding {
     /// Longest lease to bid on.
     pub max_duration: Seconds,
     /// Wallets whose orders are accepted; all when empty.
-    pub allow_wallets: Vec<u64>,
+    pub allow_wallets: Vec<WalletId>,
     /// Wallets whose orders are refused.
-    pub deny_wallets: Vec<u64>,
+    pub deny_wallets: Vec<WalletId>,
     /// Maximum number of leases at the same time.
     pub max_leases: u32,
     /// Largest allowed difference between this machine's clock and the chain's; beyond it no bids are made.

@@ -40,8 +40,8 @@ pub struct Records {
     pub(super) rent: BTreeMap<Day, BTreeMap<u16, U256>>,
     /// The slashed stake by day, in wei of SPON.
     pub(super) slashed: BTreeMap<Day, U256>,
-    /// The settlements of each lease, by the lease's number.
-    leases: BTreeMap<u64, Settled>,
+    /// The settlements of each lease.
+    leases: BTreeMap<LeaseId, Settled>,
 }
 
 /// The recorded settlements of one lease.
@@ -79,7 +79,7 @@ impl Records {
     /// Stores the records of the blocks before `end`, whose logs may be deleted afterwards.
     pub(super) async fn store_before(sources: Sources<'_>, end: u64) -> Result<()> {
         let mut records = Self::read_before(sources, end).await?;
-        records.leases.retain(|lease, _| sources.leases.contains_key(&LeaseId(*lease)));
+        records.leases.retain(|lease, _| sources.leases.contains_key(lease));
         Ok(sources.store.change(&[Change::put(NAMESPACE, KEY, &records)?]).await?)
     }
 
@@ -136,7 +136,7 @@ impl Records {
         net: U256,
     ) {
         let first = if is_covered { words.end.saturating_sub(words.duration.into()) } else { until };
-        let settled = self.leases.entry(lease.0).or_insert(Settled { until: first, net: U256::ZERO });
+        let settled = self.leases.entry(lease).or_insert(Settled { until: first, net: U256::ZERO });
         let since = std::mem::replace(&mut settled.until, until);
         settled.net += net;
         self.add_rent(words.token, net, since, until);
@@ -166,9 +166,9 @@ impl Records {
         };
         if !self.covers(lease) {
             // Its earlier rates are unknown.
-            return unsettled(&LeaseWords { settled_to: facts.start(), ..words }, now);
+            return unsettled(&LeaseWords { settled_to: facts.start().as_secs(), ..words }, now);
         }
-        let settled = self.leases.get(&lease.id.0).copied().unwrap_or_default();
+        let settled = self.leases.get(&lease.id).copied().unwrap_or_default();
         settled.net + unsettled(&words, now)
     }
 
@@ -181,7 +181,7 @@ impl Records {
     /// followed, and that time must not count twice meanwhile.
     fn words_after_settlements(&self, lease: &Lease) -> Option<LeaseWords> {
         let words = lease.facts.as_ref()?.words;
-        let recorded = self.leases.get(&lease.id.0).map_or(0, |settled| settled.until);
+        let recorded = self.leases.get(&lease.id).map_or(0, |settled| settled.until);
         Some(LeaseWords { settled_to: words.settled_to.max(recorded), ..words })
     }
 }

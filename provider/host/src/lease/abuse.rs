@@ -4,6 +4,7 @@ pub mod billing;
 
 use iono_lease_api::Problem;
 use iono_primitives::LeaseId;
+use iono_time::Timestamp;
 
 pub use crate::market::abuse_record::{AbuseRecord, Cut};
 use crate::node::HostNode;
@@ -33,13 +34,19 @@ impl AbuseRecord {
     pub fn denial_notice(&self) -> Option<Problem> {
         let message = format!(
             "the provider no longer serves this tenant: the lease ends at {}, and later time is refunded",
-            utc::format(self.denied_end?)
+            utc::format(Timestamp::from_secs(self.denied_end?))
         );
         Some(Problem { code: Problem::DENIED.to_owned(), message })
     }
 }
 
 impl Cut {
+    /// When the cut began, by this machine's clock.
+    #[must_use]
+    pub fn began_at(&self) -> Timestamp {
+        Timestamp::from_secs(self.since)
+    }
+
     /// What the tenant is told. `is_open` says that the lease has not closed yet.
     #[must_use]
     pub fn notice(&self, is_open: bool) -> Problem {

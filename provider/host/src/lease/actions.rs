@@ -228,7 +228,7 @@ fn assign_gpus(
     let mut market = node.market();
     let known = market.leases().get(&lease).map(|lease| lease.devices.clone()).unwrap_or_default();
     let devices = if known.len() != usize::from(facts.spec.resources.gpus) {
-        let free = node.free_capacity(&market, Some(lease.0));
+        let free = node.free_capacity(&market, Some(lease));
         let given = free.gpus_for(&facts.spec.resources).map_err(|reason| reason.to_string())?;
         let ids: Vec<String> = given.into_iter().map(|gpu| gpu.id).collect();
         market.change_lease(lease, |lease| lease.devices.clone_from(&ids));

@@ -12,7 +12,10 @@
 //! and takes stake for it if the lease has earned nothing. An arbiter is the contract that pauses a lease for proven
 //! downtime.
 
+use std::time::Duration;
+
 use iono_primitives::{CloseReason, LeaseState};
+use iono_time::Timestamp;
 
 use super::billing_decision::{BillingDecision, has_lost_manifest, serves_without_manifest, verdict};
 use super::downtime::is_free;
@@ -56,7 +59,8 @@ fn awaits_upload(now: &LeaseSnapshot, reason: CloseReason, timeouts: Timeouts) -
         CloseReason::ImageUnavailable => timeouts.image,
         _ => return false,
     };
-    now.last_upload_at > 0 && now.host_now.saturating_sub(now.last_upload_at) <= timeout.as_secs()
+    let has_uploaded = now.last_upload_at > Timestamp::EPOCH;
+    has_uploaded && now.host_now.saturating_duration_since(now.last_upload_at) <= timeout
 }
 
 /// Whether a pause has to be sent before the lease ends on chain.
@@ -67,12 +71,12 @@ pub fn owes_pause(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
 
 /// Whether the provider's own pause has to end, so that the next one can give back the rest.
 fn needs_another_pause(now: &LeaseSnapshot) -> bool {
-    now.state == LeaseState::Paused && !now.paused_by_arbiter && now.downtime.deferred_seconds > 0
+    now.state == LeaseState::Paused && !now.paused_by_arbiter && !now.downtime.deferred.is_zero()
 }
 
 /// Whether the tenant is owed enough for the gas of a pause.
 fn is_pause_due(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
-    let owes_enough = now.downtime.owed_seconds >= timeouts.pause.as_secs().max(1);
+    let owes_enough = now.downtime.owed() >= timeouts.min_debt();
     // A lost manifest has to come from the tenant again, and its client sends it only when it sees a pause. So that
     // pause does not wait until enough is owed.
     now.state == LeaseState::Active && (owes_enough || has_lost_manifest(now))
@@ -80,26 +84,26 @@ fn is_pause_due(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
 
 /// The time to which a pause is dated back. Until the lease's end, anybody could close it at the cost of the provider's
 /// stake if its pause began too long ago.
-fn pause_start(now: &LeaseSnapshot, timeouts: Timeouts) -> u64 {
+fn pause_start(now: &LeaseSnapshot, timeouts: Timeouts) -> Timestamp {
     let is_over = now.chain_now >= now.end;
-    let earliest_safe = if is_over { 0 } else { now.chain_now.saturating_sub(timeouts.backdating.as_secs()) };
+    let earliest_safe = if is_over { Timestamp::EPOCH } else { now.chain_now - timeouts.backdating };
     debt_start(now, timeouts).max(earliest_safe)
 }
 
-/// The seconds that pauses have to give back. They can be more than those that were counted.
+/// The time that pauses have to give back. It can be longer than what was counted.
 #[must_use]
-pub fn debt_seconds(now: &LeaseSnapshot, timeouts: Timeouts) -> u64 {
-    now.chain_now.min(now.end).saturating_sub(debt_start(now, timeouts))
+pub fn debt(now: &LeaseSnapshot, timeouts: Timeouts) -> Duration {
+    now.chain_now.min(now.end).saturating_duration_since(debt_start(now, timeouts))
 }
 
 /// Where one pause for the whole debt would begin: in the chain's time, and within what the contract accepts.
-fn debt_start(now: &LeaseSnapshot, timeouts: Timeouts) -> u64 {
+fn debt_start(now: &LeaseSnapshot, timeouts: Timeouts) -> Timestamp {
     let latest = now.chain_now.min(now.end);
     let wanted =
-        if could_never_serve(now, timeouts) { 0 } else { latest.saturating_sub(now.downtime.owed_seconds) };
+        if could_never_serve(now, timeouts) { Timestamp::EPOCH } else { latest - now.downtime.owed() };
     // The unbilled seconds were given back by earlier pauses and refunds. The contract does not check for an overlap,
     // so a pause that began earlier than this would give back more than was billed.
-    let earliest = now.settled_to + now.unbilled_seconds;
+    let earliest = now.settled_to + now.unbilled;
     wanted.max(earliest).min(latest).max(now.settled_to)
 }
 
@@ -113,7 +117,7 @@ fn could_never_serve(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
     };
     // Only a young lease gets all its time back. Otherwise a tenant could hold a machine for hours without starting
     // anything, and get all of those hours back when the first start fails.
-    let is_young = now.chain_now.saturating_sub(now.start) <= timeouts.doubtful.as_secs() / 2;
+    let is_young = now.chain_now.saturating_duration_since(now.start) <= timeouts.max_free_start();
     let has_lost_records = now.records_since > now.start;
     // After the loss of the database, only the copy of the count knows that the workload has run.
     let has_run = now.has_run || now.downtime.has_run;
@@ -127,25 +131,25 @@ fn close_reason(now: &LeaseSnapshot, timeouts: Timeouts) -> Option<CloseReason> 
     }
     if now.manifest == ManifestState::Missing {
         // The tenant could not send it while the provider was down.
-        let waited_seconds = now.chain_now.saturating_sub(now.start + now.unbilled_seconds);
-        let is_late = now.state == LeaseState::Active && waited_seconds > timeouts.manifest.as_secs();
+        let waited = now.chain_now.saturating_duration_since(now.start + now.unbilled);
+        let is_late = now.state == LeaseState::Active && waited > timeouts.manifest;
         return (is_late && !serves_without_manifest(now)).then_some(CloseReason::ManifestMissing);
     }
     let failing = now.failing.filter(|_| now.manifest == ManifestState::Current && !now.has_completed)?;
-    let failed_seconds = now.host_now.saturating_sub(failing.since);
+    let failed_for = now.host_now.saturating_duration_since(failing.since);
     if verdict(now) == BillingDecision::Doubtful {
         // The allowance is used up. Of the reasons that cost no stake, these two come closest.
         let is_registry = failing.cause == FailureCause::Registry;
         let reason = if is_registry { CloseReason::ImageUnavailable } else { CloseReason::CrashLoop };
-        return (failed_seconds >= timeouts.pause.min(timeouts.doubtful).as_secs()).then_some(reason);
+        return (failed_for >= timeouts.pause.min(timeouts.doubtful)).then_some(reason);
     }
     // What failed during an outage gets time to recover.
-    let up_seconds = now.host_now.saturating_sub(now.downtime.last_down_at);
-    let is_late = failed_seconds.min(up_seconds) > timeouts.image.as_secs();
+    let up_for = now.host_now.saturating_duration_since(now.downtime.last_down_at);
+    let is_late = failed_for.min(up_for) > timeouts.image;
     match failing.cause {
         FailureCause::Image if is_late => Some(CloseReason::ImageUnavailable),
         FailureCause::Refused if is_late => Some(CloseReason::PolicyViolation),
-        FailureCause::Crashing if up_seconds > timeouts.recovery.as_secs() => Some(CloseReason::CrashLoop),
+        FailureCause::Crashing if up_for > timeouts.recovery => Some(CloseReason::CrashLoop),
         _ => None,
     }
 }

@@ -5,9 +5,11 @@
 //! crashing one may only lack its database.
 
 use iono_runtime::{Crashes, Exit, ObservedLease, ObservedService, ReplicaState};
+use iono_time::Timestamp;
 
 use super::workload::is_running;
 use crate::config::Leases;
+use crate::engine_clock;
 
 /// Crashes in a row from which on the tenant is warned: a service may crash once or twice until another one is
 /// ready.
@@ -48,18 +50,18 @@ pub fn crashing_services<'a>(
     all.filter(move |one| one.crashes.count >= from)
 }
 
-/// Whether the lease is closed now because of crashes. `notice_at` is when the tenant was warned, 0 for never;
-/// both times are unix seconds by this machine's clock.
+/// Whether the lease is closed now because of crashes. `notice_at` is when the tenant was warned, or
+/// [`Timestamp::EPOCH`] for never. Both times are by the engine's clock.
 #[must_use]
-pub fn should_close(observed: &ObservedLease, limits: &Leases, notice_at: u64, now: u64) -> bool {
+pub fn should_close(observed: &ObservedLease, limits: &Leases, notice_at: Timestamp, now: Timestamp) -> bool {
     let others_serve = is_running(observed);
+    let notice = limits.crash_notice.whole();
     crashing_services(observed, limits).any(|one| {
+        let crashing_since = engine_clock::from_millis(one.crashes.since);
         // A warning about earlier crashes does not count.
-        let has_had_notice = notice_at > one.crashes.since / 1_000
-            && now.saturating_sub(notice_at) >= limits.crash_notice.0.as_secs();
-        let crashing_seconds = now.saturating_sub(one.crashes.since / 1_000);
-        let may_recover =
-            is_another_starting(observed, one.service) && crashing_seconds < limits.crash_notice.0.as_secs();
+        let has_had_notice = notice_at > crashing_since && now.saturating_duration_since(notice_at) >= notice;
+        let crashing_for = now.saturating_duration_since(crashing_since);
+        let may_recover = is_another_starting(observed, one.service) && crashing_for < notice;
         one.crashes.count >= limits.crash_limit && !may_recover && (!others_serve || has_had_notice)
     })
 }
@@ -79,6 +81,7 @@ mod tests {
 
     use super::*;
     use crate::market::lease::{FailureKind, Lease, WorkloadFailure};
+    use crate::test_times::at;
 
     /// A service with one replica that has crashed `count` times since second 1,000.
     fn service(name: &str, state: ReplicaState, count: u32) -> ObservedService {
@@ -107,10 +110,10 @@ mod tests {
     fn a_lease_without_running_services_is_closed_at_the_limit() {
         let limits = Leases::default();
         let alone = |state, count| observed(vec![service("worker", state, count)]);
-        assert!(should_close(&alone(ReplicaState::Restarting, 10), &limits, 0, 2_000));
-        assert!(!should_close(&alone(ReplicaState::Restarting, 9), &limits, 0, 2_000));
+        assert!(should_close(&alone(ReplicaState::Restarting, 10), &limits, at(0), at(2_000)));
+        assert!(!should_close(&alone(ReplicaState::Restarting, 9), &limits, at(0), at(2_000)));
         assert!(
-            !should_close(&alone(ReplicaState::Ready, 99), &limits, 0, 2_000),
+            !should_close(&alone(ReplicaState::Ready, 99), &limits, at(0), at(2_000)),
             "it serves for the moment"
         );
         let named = |count| {
@@ -127,10 +130,10 @@ mod tests {
             service("web", ReplicaState::Ready, 0),
             service("worker", ReplicaState::Restarting, 50),
         ]);
-        assert!(!should_close(&both, &limits, 0, 1_000_000), "nobody was told");
-        assert!(!should_close(&both, &limits, 2_000, 2_599), "told a moment ago");
-        assert!(should_close(&both, &limits, 2_000, 2_600));
-        assert!(!should_close(&both, &limits, 900, 1_000_000), "told of earlier crashes");
+        assert!(!should_close(&both, &limits, at(0), at(1_000_000)), "nobody was told");
+        assert!(!should_close(&both, &limits, at(2_000), at(2_599)), "told a moment ago");
+        assert!(should_close(&both, &limits, at(2_000), at(2_600)));
+        assert!(!should_close(&both, &limits, at(900), at(1_000_000)), "told of earlier crashes");
     }
 
     #[test]
@@ -145,7 +148,7 @@ mod tests {
             let seen =
                 observed(vec![service("db", state, crashes), service("web", ReplicaState::Restarting, 10)]);
             assert_eq!(
-                should_close(&seen, &Leases::default(), 0, now),
+                should_close(&seen, &Leases::default(), at(0), at(now)),
                 is_closed,
                 "{state:?}, {crashes}, {now}"
             );
@@ -157,7 +160,7 @@ mod tests {
         let mut lease = Lease::new(LeaseId(1), 5);
         let kind = FailureKind::Image;
         lease.failure = Some(WorkloadFailure {
-            since: 1,
+            since: at(1),
             kind,
             message: "why".to_owned(),
             subject: None,

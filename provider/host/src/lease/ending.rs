@@ -5,32 +5,33 @@ use std::time::Duration;
 use iono_lease_api::{RESTORED_BY_CONTROLLER, restore_source};
 use iono_manifest::{LeaseManifest, Service};
 use iono_primitives::{CloseReason, LeaseId, LeaseState};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use crate::market::lease::{Lease, LeaseFacts};
+use crate::market::lease_times::LeaseTimes as _;
 use crate::node::HostNode;
 
-/// Seconds for which the volumes of a short lease are kept at least.
-const MIN_RETENTION: u64 = 3_600;
+/// How long the volumes of a short lease are kept at least.
+const MIN_RETENTION: Duration = Duration::from_hours(1);
 /// MiB of volumes that are kept for all of the offered time, if their workload runs once.
 const MAX_SMALL_OUTPUTS: u64 = 16 << 10;
 /// Larger volumes of such a workload are kept at most so many times as long as their lease ran.
-const OUTPUT_RETENTION_FACTOR: u64 = 24;
+const OUTPUT_RETENTION_FACTOR: u32 = 24;
 /// How often a step that waits looks at its lease.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Seconds for which a lease's volumes are kept: what the offer states, but not longer than the lease ran or an hour.
+/// How long a lease's volumes are kept: what the offer states, but not longer than the lease ran or an hour.
 /// So a short lease cannot block a large disk for a day.
 #[must_use]
-pub fn retention(offered: Duration, ran: u64) -> u64 {
-    offered.as_secs().min(ran.max(MIN_RETENTION))
+pub fn retention(offered: Duration, ran: Duration) -> Duration {
+    offered.min(ran.max(MIN_RETENTION))
 }
 
-/// Seconds for which volumes are kept whose tenant cannot know when to fetch them, such as the results of a workload
+/// How long volumes are kept whose tenant cannot know when to fetch them, such as the results of a workload
 /// that runs once.
 #[must_use]
-pub fn output_retention(offered: Duration, ran: u64, mib: u64) -> u64 {
-    retention(offered, if mib <= MAX_SMALL_OUTPUTS { u64::MAX } else { ran * OUTPUT_RETENTION_FACTOR })
+pub fn output_retention(offered: Duration, ran: Duration, mib: u64) -> Duration {
+    retention(offered, if mib <= MAX_SMALL_OUTPUTS { Duration::MAX } else { ran * OUTPUT_RETENTION_FACTOR })
 }
 
 /// MiB of a lease's persistent volumes.
@@ -52,26 +53,27 @@ pub fn volumes_outlast_close(manifest: &LeaseManifest) -> bool {
 
 /// Whether the paid time of a confirmed lease is over.
 #[must_use]
-pub fn has_expired(facts: &LeaseFacts, now: u64) -> bool {
-    facts.start() > 0 && now >= facts.words.end
+pub fn has_expired(facts: &LeaseFacts, now: Timestamp) -> bool {
+    facts.start() > Timestamp::EPOCH && now >= facts.words.end()
 }
 
 /// Whether a lease's volumes are kept and may stay.
 #[must_use]
-pub fn is_kept(lease: &Lease, now: u64) -> bool {
+pub fn is_kept(lease: &Lease, now: Timestamp) -> bool {
     let Some(kept) = lease.kept else { return false };
     let is_deleted_by_close = !kept.outlast_close && lease.facts.as_ref().is_some_and(is_closed_by_tenant);
     !lease.discards_volumes && !is_deleted_by_close && now < kept.until
 }
 
 /// When a service is asked to stop: its grace period before the paid end, but not in the first half of the lease.
-pub(super) fn stop_time(service: &Service, facts: &LeaseFacts) -> Option<u64> {
-    Some(facts.words.end.saturating_sub(service.stop_grace?.min(facts.words.duration / 2).into()))
+pub(super) fn stop_time(service: &Service, facts: &LeaseFacts) -> Option<Timestamp> {
+    let grace = Duration::from_secs(service.stop_grace?.into());
+    Some(facts.words.end() - grace.min(facts.words.duration() / 2))
 }
 
 /// The clock by which services stop. The newest block is some seconds old.
-pub(super) fn now(node: &HostNode) -> u64 {
-    node.view().head.timestamp.max(unix_now())
+pub(super) fn now(node: &HostNode) -> Timestamp {
+    node.view().head.time().max(Timestamp::now())
 }
 
 /// Whether the first service of a running lease has to stop.
@@ -94,7 +96,7 @@ pub(super) async fn wait_until(node: &HostNode, lease: LeaseId, condition: impl 
 }
 
 pub(super) fn has_ended(node: &HostNode, facts: &LeaseFacts) -> bool {
-    facts.words.lease_state() == Some(LeaseState::Closed) || has_expired(facts, node.view().head.timestamp)
+    facts.words.lease_state() == Some(LeaseState::Closed) || has_expired(facts, node.view().head.time())
 }
 
 /// Returns when the lease has ended or begins to stop, so that nothing is to be started any more.
@@ -104,19 +106,24 @@ pub async fn wait_for_end(node: &HostNode, lease: LeaseId, manifest: &LeaseManif
 
 #[cfg(test)]
 mod tests {
+    use iono_time::days;
+
     use super::*;
+    use crate::test_times::secs;
 
     #[test]
     fn volumes_of_short_leases_are_kept_as_long_as_they_ran() {
-        let (hour, day) = (3_600, Duration::from_secs(86_400));
-        assert_eq!([300, 5 * hour, 100 * hour].map(|ran| retention(day, ran)), [hour, 5 * hour, 24 * hour]);
-        assert_eq!([0, 600].map(|offered| retention(Duration::from_secs(offered), 300)), [0, 600]);
+        let (hour, day) = (Duration::from_hours(1), days(1));
+        assert_eq!(
+            [secs(300), 5 * hour, 100 * hour].map(|ran| retention(day, ran)),
+            [hour, 5 * hour, 24 * hour]
+        );
+        assert_eq!([0, 600].map(|offered| retention(secs(offered), secs(300))), [0, 600].map(secs));
     }
 
     #[test]
     fn outputs_stay_for_a_day_unless_a_short_job_has_a_large_disk() {
-        let kept =
-            |(ran, gib): (u64, u64)| output_retention(Duration::from_secs(86_400), ran, gib << 10) / 3_600;
+        let kept = |(ran, gib): (u64, u64)| output_retention(days(1), secs(ran), gib << 10).as_secs() / 3_600;
         assert_eq!([(1, 16), (1, 17), (1_800, 17), (3_600, 1_000)].map(kept), [24, 1, 12, 24]);
     }
 }

@@ -1,24 +1,28 @@
 //! Metric of leases whose paid time ends soon; tenants get their own warnings.
 
+use std::time::Duration;
+
 use iono_lease_api::MoneyWarning;
 use iono_primitives::LeaseState;
+use iono_time::Timestamp;
 
 use crate::market::lease::Lease;
+use crate::market::lease_times::LeaseTimes as _;
 
-/// Sets the gauges; `now` is the newest block's time in unix seconds.
-pub fn report(leases: &[Lease], now: u64) {
+/// Sets the gauges; `now` is the newest block's time.
+pub fn report(leases: &[Lease], now: Timestamp) {
     for (hours, count) in count_ending(leases, now) {
         metrics::gauge!("iono_host_leases_ending", "hours" => hours.to_string()).set(count as f64);
     }
 }
 
 /// The number of leases with less paid time than each threshold; a lease counts for all thresholds above its time.
-fn count_ending(leases: &[Lease], now: u64) -> [(u32, usize); 3] {
+fn count_ending(leases: &[Lease], now: Timestamp) -> [(u32, usize); 3] {
     MoneyWarning::THRESHOLDS.map(|hours| {
         let soon = |lease: &&Lease| {
             let runs = matches!(lease.state(), LeaseState::Active | LeaseState::Paused);
-            let end = lease.facts.as_ref().map_or(0, |facts| facts.words.end);
-            runs && end.saturating_sub(now) < u64::from(hours) * 3_600
+            let end = lease.facts.as_ref().map_or(Timestamp::EPOCH, |facts| facts.words.end());
+            runs && end.saturating_duration_since(now) < Duration::from_hours(hours.into())
         };
         (hours, leases.iter().filter(soon).count())
     })
@@ -33,6 +37,7 @@ mod tests {
     use super::*;
     use crate::market::lease::LeaseFacts;
     use crate::order::LeaseSpec;
+    use crate::test_times::at;
 
     fn lease(state: LeaseState, end: u64) -> Lease {
         let words = LeaseWords { state: state as u8, end, settled_to: 1, ..LeaseWords::default() };
@@ -59,7 +64,7 @@ mod tests {
             lease(LeaseState::Pending, 60),
             lease(LeaseState::Closed, 60),
         ];
-        assert_eq!(count_ending(&leases, 0), [(1, 2), (6, 3), (24, 4)]);
-        assert_eq!(count_ending(&leases, 2), [(1, 2), (6, 3), (24, 5)]);
+        assert_eq!(count_ending(&leases, at(0)), [(1, 2), (6, 3), (24, 4)]);
+        assert_eq!(count_ending(&leases, at(2)), [(1, 2), (6, 3), (24, 5)]);
     }
 }

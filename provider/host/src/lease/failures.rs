@@ -6,7 +6,7 @@
 
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::actions::StepError;
 use super::next::FailureCause;
@@ -26,7 +26,7 @@ pub(super) async fn record(node: &HostNode, lease: LeaseId, error: &StepError) {
         } else {
             Outcome::Unknown
         };
-    let mut failure = classify(error, trial, unix_now());
+    let mut failure = classify(error, trial, Timestamp::now());
     node.market().change_lease(lease, |lease| {
         // A repeated failure keeps the time of the first one, since the timeouts that close a lease count from it.
         let is_same = |old: &&WorkloadFailure| old.kind == failure.kind && old.detail == failure.detail;
@@ -39,7 +39,7 @@ pub(super) async fn record(node: &HostNode, lease: LeaseId, error: &StepError) {
     });
 }
 
-fn classify(error: &StepError, trial: Outcome, since: u64) -> WorkloadFailure {
+fn classify(error: &StepError, trial: Outcome, since: Timestamp) -> WorkloadFailure {
     let message = error.to_string();
     let machine = WorkloadFailure {
         since,

@@ -7,6 +7,8 @@
 //! The contract leaves a lease's last seconds, the holdback, out of a settlement, so that limits how much may be
 //! gathered.
 
+use std::time::Duration;
+
 use iono_primitives::LeaseState;
 
 use super::next::{LeaseSnapshot, Timeouts};
@@ -19,27 +21,27 @@ pub(super) struct GatheringTerms {
     pub(super) is_maintenance: bool,
     /// Whether the rent of the owed and the gathered seconds is less than the gas of giving it back.
     pub(super) is_below_gas: bool,
-    /// So many of a lease's last seconds cannot be settled, and are therefore left for a refund.
-    pub(super) holdback_seconds: u64,
+    /// The last part of a lease, which cannot be settled and is therefore left for a refund.
+    pub(super) holdback: Duration,
 }
 
 /// The count in which the debt that may wait is gathered, and all other debt is due.
 pub(super) fn gather(now: &LeaseSnapshot, terms: GatheringTerms, timeouts: Timeouts) -> Downtime {
     let downtime = now.downtime;
-    let seconds = downtime.owed_seconds + downtime.gathered_seconds;
+    let debt = downtime.owed() + downtime.gathered;
     // Only half of the holdback is used. The other half is left for the downtime that is not gathered, and for a late
     // refund.
-    let is_covered = seconds <= terms.holdback_seconds / 2;
+    let is_covered = debt <= terms.holdback / 2;
     let may_wait = terms.is_maintenance && terms.is_below_gas && is_covered;
-    let needs_pause = downtime.owed_seconds >= timeouts.pause.as_secs().max(1);
+    let needs_pause = downtime.owed() >= timeouts.min_debt();
     // The first passes after a reboot gather any sum, since they do not know the price of gas yet.
     let is_due = needs_pause || !terms.is_below_gas;
     match now.state {
-        LeaseState::Active if may_wait => Downtime { owed_seconds: 0, gathered_seconds: seconds, ..downtime },
-        LeaseState::Active if is_due => Downtime { owed_seconds: seconds, gathered_seconds: 0, ..downtime },
+        LeaseState::Active if may_wait => Downtime { gathered: debt, ..downtime.with_owed(Duration::ZERO) },
+        LeaseState::Active if is_due => Downtime { gathered: Duration::ZERO, ..downtime.with_owed(debt) },
         LeaseState::Closed => {
-            let deferred_seconds = downtime.deferred_seconds + downtime.gathered_seconds;
-            Downtime { deferred_seconds, gathered_seconds: 0, ..downtime }
+            let deferred = downtime.deferred + downtime.gathered;
+            Downtime { deferred, gathered: Duration::ZERO, ..downtime }
         }
         _ => downtime,
     }
@@ -56,13 +58,14 @@ mod tests {
     use crate::lease::refund;
     use crate::market::lease::{Lease, LeaseFacts, Refund};
     use crate::order::LeaseSpec;
+    use crate::test_times::{at, secs};
 
     const REBOOT: GatheringTerms =
-        GatheringTerms { is_maintenance: true, is_below_gas: true, holdback_seconds: 3_600 };
+        GatheringTerms { is_maintenance: true, is_below_gas: true, holdback: Duration::from_hours(1) };
 
     fn owing(owed_seconds: u64, gathered_seconds: u64) -> LeaseSnapshot {
         LeaseSnapshot {
-            downtime: Downtime { owed_seconds, gathered_seconds, ..Downtime::default() },
+            downtime: Downtime { owed_seconds, gathered: secs(gathered_seconds), ..Downtime::default() },
             ..running()
         }
     }
@@ -85,7 +88,7 @@ mod tests {
             ("a later outage", owing(60, 240), unannounced, (300, 0)),
         ] {
             let downtime = gather(&now, terms, TIMEOUTS);
-            assert_eq!((downtime.owed_seconds, downtime.gathered_seconds), expected, "{case}");
+            assert_eq!((downtime.owed_seconds, downtime.gathered.as_secs()), expected, "{case}");
         }
     }
 
@@ -103,16 +106,20 @@ mod tests {
             manifest_hash: B256::ZERO,
         };
         for (gathered_seconds, may_be_settled) in [(0, true), (240, false)] {
-            let downtime = Downtime { gathered_seconds, ..Downtime::default() };
+            let downtime = Downtime { gathered: secs(gathered_seconds), ..Downtime::default() };
             let lease = Lease { facts: Some(facts.clone()), downtime, ..Lease::new(LeaseId(1), 1) };
-            assert_eq!(lease.may_be_settled(2_000), may_be_settled);
+            assert_eq!(lease.may_be_settled(at(2_000)), may_be_settled);
         }
     }
 
     #[test]
     fn one_refund_after_the_end_gives_back_all_that_was_gathered() {
-        let mut closed = LeaseSnapshot { state: LeaseState::Closed, paused_since: 2_000, ..owing(0, 240) };
+        let mut closed =
+            LeaseSnapshot { state: LeaseState::Closed, paused_since: at(2_000), ..owing(0, 240) };
         closed.downtime = gather(&closed, REBOOT, TIMEOUTS);
-        assert_eq!(refund::plan(&closed, 0, TIMEOUTS).refund, Some(Refund { from: 1_760, to: 2_000 }));
+        assert_eq!(
+            refund::plan(&closed, at(0), TIMEOUTS).refund,
+            Some(Refund { from: at(1_760), to: at(2_000) })
+        );
     }
 }

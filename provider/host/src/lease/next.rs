@@ -5,44 +5,45 @@
 use std::time::Duration;
 
 use iono_primitives::LeaseState;
+use iono_time::Timestamp;
 
 use super::workload::WorkloadState;
 use crate::config::Leases;
 use crate::market::lease::Downtime;
 
-/// The state of a lease at one moment. Times are unix seconds.
+/// The state of a lease at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseSnapshot {
     /// The lease's state on chain.
     pub state: LeaseState,
     /// When the lease ends; while pending, the deadline for confirming it.
-    pub end: u64,
-    /// When billing started; 0 while pending.
-    pub start: u64,
+    pub end: Timestamp,
+    /// When billing started; [`Timestamp::EPOCH`] while pending.
+    pub start: Timestamp,
     /// The time up to which the lease is settled. A pause cannot begin earlier.
-    pub settled_to: u64,
-    /// Seconds after `settled_to` that were given back.
-    pub unbilled_seconds: u64,
+    pub settled_to: Timestamp,
+    /// The time after `settled_to` that was given back.
+    pub unbilled: Duration,
     /// Whether the contract would let the provider give the lease up now, and take no stake for that.
     pub closes_without_penalty: bool,
     /// Timestamp of the newest block.
-    pub chain_now: u64,
+    pub chain_now: Timestamp,
     /// This machine's clock.
-    pub host_now: u64,
+    pub host_now: Timestamp,
     /// How far `host_now` is ahead of the engine's clock, which does not follow an advanced devnet.
     pub clock_offset: Duration,
     /// State of the manifest whose hash is on chain.
     pub manifest: ManifestState,
-    /// When bytes of a blob last arrived, by this machine's clock; 0 for never.
-    pub last_upload_at: u64,
+    /// When bytes of a blob last arrived, by this machine's clock; [`Timestamp::EPOCH`] for never.
+    pub last_upload_at: Timestamp,
     /// Whether the router has routes for the lease.
     pub is_routed: bool,
     /// While the lease is paused or closed: since when it is not billed, by the chain's clock.
-    pub paused_since: u64,
+    pub paused_since: Timestamp,
     /// Whether an arbiter paused the lease. The provider cannot resume it then.
     pub paused_by_arbiter: bool,
     /// When this host's records begin. An older lease may have had a manifest that was lost.
-    pub records_since: u64,
+    pub records_since: Timestamp,
     /// Whether this host has ever seen the workload run.
     pub has_run: bool,
     /// Whether any of the lease's processes runs now, ready or not.
@@ -66,8 +67,8 @@ pub struct LeaseSnapshot {
 /// A workload that does not start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Failing {
-    /// Since when the workload fails, in unix seconds by this machine's clock.
-    pub since: u64,
+    /// Since when the workload fails, by this machine's clock.
+    pub since: Timestamp,
     /// Why the workload fails.
     pub cause: FailureCause,
 }
@@ -108,7 +109,7 @@ pub enum FailureCause {
     Unexplained,
 }
 
-/// Time limits of a lease.
+/// Time limits of a lease. They are whole seconds, as all that the chain bills.
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
     /// Time for the tenant to send the manifest.
@@ -132,13 +133,25 @@ impl Timeouts {
         // After the longest pause, anybody can close the lease at the cost of the provider's stake.
         let safe_pause = max_pause_seconds.map_or(Duration::MAX, |seconds| Duration::from_secs(seconds / 2));
         Self {
-            manifest: limits.manifest_timeout.0,
-            image: limits.image_timeout.0,
-            pause: limits.pause_after.0,
-            doubtful: limits.image_timeout.0.min(safe_pause),
-            recovery: limits.crash_notice.0,
-            backdating: safe_pause.max(limits.pause_after.0),
+            manifest: limits.manifest_timeout.whole(),
+            image: limits.image_timeout.whole(),
+            pause: limits.pause_after.whole(),
+            doubtful: limits.image_timeout.whole().min(safe_pause),
+            recovery: limits.crash_notice.whole(),
+            backdating: safe_pause.max(limits.pause_after.whole()),
         }
+    }
+
+    /// The shortest downtime that is worth the gas of a pause or a refund.
+    #[must_use]
+    pub fn min_debt(&self) -> Duration {
+        self.pause.max(Duration::from_secs(1))
+    }
+
+    /// The longest part of a start that becomes downtime if the start ends in a fault.
+    #[must_use]
+    pub fn max_free_start(&self) -> Duration {
+        Duration::from_secs(self.doubtful.as_secs() / 2)
     }
 }
 

@@ -1,8 +1,11 @@
 //! One lease through outages, backups, restores and lost disks, with the daemon's own decisions and a model of the
 //! contract. Its invariant: no second is billed in which nothing runs for the provider's reasons.
 
+use std::time::Duration;
+
 use iono_bindings::LeaseWords;
 use iono_primitives::{LeaseId, LeaseState};
+use iono_time::Timestamp;
 use proptest::prelude::*;
 
 use super::billing::next_action;
@@ -13,14 +16,16 @@ use super::workload::WorkloadState;
 use crate::detach_note::DetachNote;
 use crate::market::catch_up::CatchUp;
 use crate::market::lease::Lease;
+use crate::market::lease_times::LeaseTimes as _;
 use crate::market::state::MarketState;
 use crate::market::state::tests::HOST;
+use crate::test_times::at;
 use crate::transactor::LeaseAction;
 
 const LEASE: LeaseId = LeaseId(1);
-const START: u64 = 1_000;
-const END: u64 = 100_000;
-const SECONDS_PER_PASS: u64 = 60;
+const START: Timestamp = at(1_000);
+const END: Timestamp = at(100_000);
+const PASS: Duration = Duration::from_mins(1);
 /// So many passes follow each incident: enough to start a workload and to resume its lease.
 const PASSES_PER_INCIDENT: usize = 3;
 
@@ -50,7 +55,7 @@ struct Disk {
 
 #[derive(Debug)]
 struct World {
-    now: u64,
+    now: Timestamp,
     words: LeaseWords,
     manifest_version: u32,
     tenant_has_sent: bool,
@@ -60,7 +65,7 @@ struct World {
     stored_version: Option<u32>,
     backup: Disk,
     /// The time in which the provider could not have run the workload.
-    fault_seconds: u64,
+    fault_time: Duration,
 }
 
 impl World {
@@ -69,8 +74,8 @@ impl World {
             now: START,
             words: LeaseWords {
                 state: LeaseState::Active.code(),
-                settled_to: START,
-                end: END,
+                settled_to: START.as_secs(),
+                end: END.as_secs(),
                 ..LeaseWords::default()
             },
             manifest_version: 0,
@@ -80,7 +85,7 @@ impl World {
             lease: Lease::new(LEASE, 1),
             stored_version: None,
             backup: Disk::default(),
-            fault_seconds: 0,
+            fault_time: Duration::ZERO,
         }
     }
 
@@ -90,8 +95,8 @@ impl World {
             start: START,
             end: END,
             settled_to: START,
-            unbilled_seconds: self.words.unbilled.into(),
-            paused_since: self.words.stopped_at,
+            unbilled: self.words.unbilled(),
+            paused_since: self.words.stopped_at().unwrap_or(Timestamp::EPOCH),
             chain_now: self.now,
             host_now: self.now,
             manifest: match self.stored_version {
@@ -110,13 +115,13 @@ impl World {
         }
     }
 
-    fn pause(&mut self, since: u64) {
+    fn pause(&mut self, since: Timestamp) {
         self.words.state = LeaseState::Paused.code();
-        self.words.stopped_at = since;
+        self.words.stopped_at = since.as_secs();
     }
 
     fn resume(&mut self) {
-        self.words.unbilled += u32::try_from(self.now - self.words.stopped_at).unwrap();
+        self.words.unbilled += u32::try_from(self.paused_for().as_secs()).unwrap();
         self.words.state = LeaseState::Active.code();
         self.words.stopped_at = 0;
     }
@@ -150,7 +155,11 @@ impl World {
             self.pause(self.now);
         }
         self.runs = false;
-        let note = DetachNote { block: 0, time: self.now, leases: [(LEASE.0, self.words.unbilled)].into() };
+        let note = DetachNote {
+            block: 0,
+            time: self.now.as_secs(),
+            leases: [(LEASE.0, self.words.unbilled)].into(),
+        };
         self.backup =
             Disk { lease: Some(self.lease.clone()), manifest_version: self.stored_version, note: Some(note) };
     }
@@ -176,12 +185,12 @@ impl World {
     }
 
     fn pass(&mut self) {
-        self.now += SECONDS_PER_PASS;
+        self.now += PASS;
         let has_lost_manifest = self.tenant_has_sent && self.stored_version != Some(self.manifest_version);
         if self.engine_fails || has_lost_manifest {
-            self.fault_seconds += SECONDS_PER_PASS;
+            self.fault_time += PASS;
         }
-        self.lease.downtime = count(&self.snapshot(), SECONDS_PER_PASS, TIMEOUTS);
+        self.lease.downtime = count(&self.snapshot(), PASS, TIMEOUTS);
         let now = self.snapshot();
         match next_action(&now, TIMEOUTS) {
             Some(LeaseAction::Pause { since }) => self.pause(since),
@@ -194,9 +203,12 @@ impl World {
         self.runs |= next(&now) == Step::Apply && !self.engine_fails;
     }
 
-    fn unbilled_seconds(&self) -> u64 {
-        let paused_seconds = if self.words.stopped_at == 0 { 0 } else { self.now - self.words.stopped_at };
-        u64::from(self.words.unbilled) + paused_seconds
+    fn paused_for(&self) -> Duration {
+        self.words.stopped_at().map_or(Duration::ZERO, |since| self.now.saturating_duration_since(since))
+    }
+
+    fn unbilled(&self) -> Duration {
+        self.words.unbilled() + self.paused_for()
     }
 }
 
@@ -206,7 +218,7 @@ fn live_through(incidents: &[Incident]) {
     for incident in incidents {
         world.happen(*incident);
         (0..PASSES_PER_INCIDENT).for_each(|_| world.pass());
-        assert!(world.unbilled_seconds() >= world.fault_seconds, "after {incident:?}: {world:?}");
+        assert!(world.unbilled() >= world.fault_time, "after {incident:?}: {world:?}");
     }
 }
 

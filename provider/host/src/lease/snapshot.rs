@@ -2,13 +2,14 @@
 //! host's faults.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use iono_bindings::LeaseWords;
 use iono_lease_api::SaltedManifest;
 use iono_manifest::LeaseManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{ExitReason, ObservedLease, Replica, RuntimeError};
-use iono_time::{clock_offset, machine_unix_now, unix_now};
+use iono_time::{Timestamp, clock_offset};
 
 use super::completion::{self, Progress};
 use super::crashes;
@@ -17,15 +18,17 @@ use super::failures::{self, Evidence};
 use super::holds;
 use super::next::{Failing, FailureCause, LeaseSnapshot, ManifestState};
 use super::workload::{WorkloadState, has_processes, workload_state};
+use crate::engine_clock;
 use crate::faults::Subject;
 use crate::market::lease::{ARBITER, FailureKind, Lease, LeaseFacts};
+use crate::market::lease_times::LeaseTimes as _;
 use crate::node::HostNode;
 
 /// The observed workloads of this host, by lease.
 pub type ObservedLeases = HashMap<LeaseId, ObservedLease>;
 
 /// The snapshot of a lease with known facts. `observed` is `None` when the engine does not answer. For
-/// `fault_delay_seconds` after its start, the market does not let the provider give up a lease for free.
+/// `fault_delay` after its start, the market does not let the provider give up a lease for free.
 #[must_use]
 pub fn snapshot(
     node: &HostNode,
@@ -33,10 +36,10 @@ pub fn snapshot(
     facts: &LeaseFacts,
     manifest: Result<Option<&SaltedManifest>, &RuntimeError>,
     observed: Option<&ObservedLeases>,
-    fault_delay_seconds: u64,
+    fault_delay: Duration,
 ) -> LeaseSnapshot {
     let view = node.view();
-    let chain_now = view.head.timestamp;
+    let chain_now = view.head.time();
     let seen = observed.and_then(|observed| observed.get(&lease.id));
     let hash = format!("{:#x}", facts.manifest_hash);
     let current = manifest.ok().flatten().filter(|sent| sent.hash() == facts.manifest_hash);
@@ -55,14 +58,14 @@ pub fn snapshot(
     let has_lost_gateway = node.is_light_node() && view.send_blocker.is_some();
     LeaseSnapshot {
         state: facts.words.lease_state().unwrap_or(LeaseState::None),
-        end: facts.words.end,
+        end: facts.words.end(),
         start: facts.start(),
-        settled_to: facts.words.settled_to,
-        unbilled_seconds: facts.words.unbilled.into(),
-        closes_without_penalty: chain_now >= facts.start() + fault_delay_seconds
+        settled_to: facts.words.settled_to(),
+        unbilled: facts.words.unbilled(),
+        closes_without_penalty: chain_now >= facts.start() + fault_delay
             && has_earned(&facts.words, chain_now),
         chain_now,
-        host_now: unix_now(),
+        host_now: Timestamp::now(),
         clock_offset: clock_offset(),
         manifest: match manifest {
             Ok(Some(_)) if current.is_some() => ManifestState::Current,
@@ -72,10 +75,10 @@ pub fn snapshot(
         },
         last_upload_at: lease.last_upload_at,
         is_routed: !node.router.routes(lease.id).is_empty(),
-        paused_since: facts.words.stopped_at,
+        paused_since: facts.words.stopped_at().unwrap_or(Timestamp::EPOCH),
         paused_by_arbiter: facts.words.paused_by == ARBITER,
         records_since: node.records_since.max(lease.records_since),
-        has_run: lease.last_running > 0 || lease.downtime.has_run,
+        has_run: lease.last_running().is_some() || lease.downtime.has_run,
         workload: observed.map(|_| workload),
         has_processes: seen.is_some_and(has_processes),
         has_completed: matches!(progress, Some(Progress::Ended | Progress::Killed)),
@@ -99,10 +102,10 @@ fn lacks_service(manifest: &LeaseManifest, seen: &ObservedLease) -> bool {
 /// Whether a lease has earned anything. `LeaseBook` takes stake from a provider that closes a lease whose billed time
 /// is worth less than the token's smallest unit. Settled time is left out here, since an update makes the contract
 /// forget it.
-fn has_earned(words: &LeaseWords, chain_now: u64) -> bool {
-    let billed_to = if words.stopped_at == 0 { chain_now } else { words.stopped_at };
-    let seconds = billed_to.saturating_sub(words.settled_to + u64::from(words.unbilled));
-    !words.rate().gross(seconds, words.decimals).is_zero()
+fn has_earned(words: &LeaseWords, chain_now: Timestamp) -> bool {
+    let billed_to = words.stopped_at().unwrap_or(chain_now);
+    let billed = billed_to.saturating_duration_since(words.free_until());
+    !words.rate().gross(billed.as_secs(), words.decimals).is_zero()
 }
 
 fn failing(
@@ -112,12 +115,12 @@ fn failing(
     seen: Option<&ObservedLease>,
 ) -> Option<Failing> {
     let limits = &node.config().leases;
-    let host_now = unix_now();
+    let host_now = Timestamp::now();
     // Crashes are not held against the tenant while the machine fails.
     let machine_fails = lease.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Machine);
     // The engine dates crashes by the machine's clock, which is behind that of an advanced devnet.
     let keeps_crashing =
-        |seen| crashes::should_close(seen, limits, lease.crash_notice_at, machine_unix_now());
+        |seen| crashes::should_close(seen, limits, lease.crash_notice_at, engine_clock::now());
     if !machine_fails && seen.is_some_and(keeps_crashing) {
         return Some(Failing { since: host_now, cause: FailureCause::Crashing });
     }
@@ -141,15 +144,16 @@ fn failing(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_times::at;
 
     #[test]
     fn a_lease_has_earned_when_its_billed_time_is_worth_a_unit() {
         let half_a_unit_a_second = 500_000_000_000;
         let words =
             LeaseWords { rate: half_a_unit_a_second, decimals: 6, settled_to: 100, ..LeaseWords::default() };
-        assert!(!has_earned(&words, 101));
-        assert!(has_earned(&words, 102));
-        assert!(!has_earned(&LeaseWords { stopped_at: 101, ..words }, 900));
-        assert!(!has_earned(&LeaseWords { unbilled: 799, ..words }, 900));
+        assert!(!has_earned(&words, at(101)));
+        assert!(has_earned(&words, at(102)));
+        assert!(!has_earned(&LeaseWords { stopped_at: 101, ..words }, at(900)));
+        assert!(!has_earned(&LeaseWords { unbilled: 799, ..words }, at(900)));
     }
 }

@@ -7,7 +7,7 @@ use iono_manifest::LeaseManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::EventKind;
 use iono_telemetry::fail_point;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::actions::{self, StepError};
 use super::ending::{
@@ -15,6 +15,7 @@ use super::ending::{
     volumes_outlast_close, wait_until,
 };
 use crate::market::lease::{KeptVolumes, Lease, LeaseFacts};
+use crate::market::lease_times::LeaseTimes as _;
 use crate::node::HostNode;
 
 /// Stops each service that has a grace period at its time, and returns at the paid end. It returns at once when the
@@ -66,7 +67,7 @@ pub async fn stop_before_end(
 /// [`StepError`]; call it again to remove the rest.
 pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(), StepError> {
     let id = lease.id;
-    if is_kept(lease, unix_now()) {
+    if is_kept(lease, Timestamp::now()) {
         return Ok(());
     }
     let manifest = node.manifests.get(id).await?;
@@ -84,20 +85,20 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
             tracing::warn!(lease = %id, %error, "a service of an ended lease did not stop");
         }
     }
-    let stopped_at = if facts.words.stopped_at == 0 { facts.words.end } else { facts.words.stopped_at };
-    let ran = stopped_at.min(facts.words.end).saturating_sub(facts.start());
-    let (offered, mib) = (node.config().leases.keep_volumes.0, persistent_mib(facts));
+    let stopped_at = facts.words.billed_until().min(facts.words.end());
+    let ran = stopped_at.saturating_duration_since(facts.start());
+    let (offered, mib) = (node.config().leases.keep_volumes.whole(), persistent_mib(facts));
     let runs_once = manifest.as_ref().is_some_and(|sent| sent.manifest().runs_once());
     // In these cases the tenant cannot know when to fetch its volumes.
     let is_unforeseen = runs_once || outlast_close || lease.abuse.is_cut();
-    let seconds = if is_unforeseen { output_retention(offered, ran, mib) } else { retention(offered, ran) };
-    let kept = if manifest.is_some() && seconds > 0 && mib > 0 {
+    let kept_for = if is_unforeseen { output_retention(offered, ran, mib) } else { retention(offered, ran) };
+    let kept = if manifest.is_some() && !kept_for.is_zero() && mib > 0 {
         node.ended_leases.save(&*node.runtime, id).await;
         node.runtime.remove_except_volumes(id).await?;
         fail_point("host.remove.kept");
-        tracing::info!(lease = %id, seconds, mib, "workload removed, its volumes are kept");
+        tracing::info!(lease = %id, seconds = kept_for.as_secs(), mib, "workload removed, its volumes are kept");
         // From now on, since the tenant could not read them while this daemon was down.
-        Some(KeptVolumes { until: unix_now() + seconds, mib, outlast_close })
+        Some(KeptVolumes { until: Timestamp::now() + kept_for, mib, outlast_close })
     } else {
         actions::remove(node, id).await?;
         None

@@ -4,8 +4,10 @@
 //! up earlier without a stored bid was won by a daemon whose records are gone, and its manifest may be gone with them.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use iono_primitives::{LeaseId, OrderId};
+use iono_time::Timestamp;
 
 use super::state::MarketState;
 use super::tracked_order::{BidStage, TrackedOrder};
@@ -41,15 +43,15 @@ impl CatchUp {
             return;
         }
         self.newest_order = None;
-        let noted = market.leases().values().filter(|lease| lease.served_at > 0);
+        let noted = market.leases().values().filter(|lease| lease.served_at > Timestamp::EPOCH);
         let noted: Vec<LeaseId> = noted.map(|lease| lease.id).collect();
         for lease in noted {
-            market.change_lease(lease, |lease| lease.served_at += 1);
+            market.change_lease(lease, |lease| lease.served_at += Duration::from_secs(1));
         }
     }
 
-    /// Notes that the records of all other leases begin at this unix time.
-    pub(crate) fn mark_missed_leases(&mut self, market: &mut MarketState, now: u64) {
+    /// Notes that the records of all other leases begin at this time.
+    pub(crate) fn mark_missed_leases(&mut self, market: &mut MarketState, now: Timestamp) {
         let missed: Vec<LeaseId> =
             market.leases().keys().copied().filter(|id| self.known.insert(*id)).collect();
         for lease in missed {
@@ -63,20 +65,21 @@ mod tests {
     use super::*;
     use crate::market::events::MarketEvent;
     use crate::market::state::tests::{HOST, bid, order};
+    use crate::test_times::at;
 
     #[test]
     fn only_a_bid_for_an_unseen_order_shows_that_the_leases_were_served_for_longer() {
         for (bid_for, expected) in [(2, 1_000), (3, 1_001)] {
             let mut market = MarketState::new(HOST);
             market.adopt(LeaseId(1), 1);
-            market.change_lease(LeaseId(1), |lease| lease.served_at = 1_000);
+            market.change_lease(LeaseId(1), |lease| lease.served_at = at(1_000));
             market.apply(1, order(2));
             let mut catch_up = CatchUp::begin(&market);
             for event in [order(3), bid(bid_for, HOST, 0), order(4)] {
                 market.apply(2, event);
                 catch_up.mark_missed_service(&mut market);
             }
-            assert_eq!(market.leases()[&LeaseId(1)].served_at, expected, "a bid for order {bid_for}");
+            assert_eq!(market.leases()[&LeaseId(1)].served_at, at(expected), "a bid for order {bid_for}");
         }
     }
 
@@ -93,9 +96,10 @@ mod tests {
             market.apply(3, bid(id, HOST, 0));
             market.apply(4, MarketEvent::LeaseStarted { lease: LeaseId(id), host: HOST });
         }
-        catch_up.mark_missed_leases(&mut market, 500);
-        catch_up.mark_missed_leases(&mut market, 600);
-        let records_since: Vec<u64> = market.leases().values().map(|lease| lease.records_since).collect();
-        assert_eq!(records_since, [0, 0, 500, 500]);
+        catch_up.mark_missed_leases(&mut market, at(500));
+        catch_up.mark_missed_leases(&mut market, at(600));
+        let records_since: Vec<Timestamp> =
+            market.leases().values().map(|lease| lease.records_since).collect();
+        assert_eq!(records_since, [0, 0, 500, 500].map(at));
     }
 }

@@ -1,24 +1,28 @@
 //! A lease of this provider: its facts as last read from the chain, and the state that only this host has.
 
+use std::time::Duration;
+
 use alloy::primitives::{B256, U256};
 use iono_bindings::LeaseWords;
 use iono_lease_api::{BlobDigest, NetworkPeer};
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseId, LeaseState, WalletId};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::abuse_record::AbuseRecord;
 use super::host_id::HostId;
 use crate::allowance::Allowance;
+use crate::market::lease_times::LeaseTimes as _;
 use crate::order::LeaseSpec;
 
 /// Value of a lease's `paused_by` when an arbiter paused it.
 pub const ARBITER: u8 = 2;
-/// Seconds of downtime, known or possible, beyond which a lease is not settled. The holdback covers less than that.
-const MAX_UNREFUNDED_SECONDS: u64 = 300;
+/// The downtime, known or possible, beyond which a lease is not settled. The holdback covers less than that.
+const MAX_UNREFUNDED: Duration = Duration::from_mins(5);
 const SPON_DECIMALS: u8 = 18;
 
-/// A lease and its state on this host.
+/// A lease and its state on this host. In its times, [`Timestamp::EPOCH`] stands for never.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lease {
     /// The lease's id, which is also that of its order.
@@ -44,16 +48,16 @@ pub struct Lease {
     pub facts: Option<LeaseFacts>,
     /// Ids of the lease's GPUs.
     pub devices: Vec<String>,
-    /// When the lease's workload was last seen running, unix seconds by this machine's clock; 0 for never.
+    /// When the lease's workload was last seen running, in unix seconds by this machine's clock; 0 for never.
     pub last_running: u64,
     /// Why the lease's workload does not run, if it fails.
     #[serde(rename = "trouble")]
     pub failure: Option<WorkloadFailure>,
     /// Whether the lease's workload, routes, ports and everything else on this host were removed, but for kept volumes.
     pub removed: bool,
-    /// When the tenant was first warned of the present crashes, unix seconds by this machine's clock; 0 for never.
+    /// When the tenant was first warned of the present crashes, by this machine's clock.
     #[serde(rename = "told_of_crashes", default)]
-    pub crash_notice_at: u64,
+    pub crash_notice_at: Timestamp,
     /// Set while the lease's persistent volumes are kept after its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<KeptVolumes>,
@@ -69,25 +73,24 @@ pub struct Lease {
     /// Hash of the last manifest whose workload was ready here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub working_manifest: Option<B256>,
-    /// When bytes of a blob last arrived for the lease, unix seconds by this machine's clock; 0 for never.
+    /// When bytes of a blob last arrived for the lease, by this machine's clock.
     #[serde(default)]
-    pub last_upload_at: u64,
+    pub last_upload_at: Timestamp,
     /// The time that the tenant does not pay for.
     #[serde(default)]
     pub downtime: Downtime,
     /// Set once the lease is known to have closed because nobody confirmed it in time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed_confirmation: Option<MissedConfirmation>,
-    /// When this host found that it has lost records or data of the lease, unix seconds; 0 for never.
+    /// When this host found that it has lost records or data of the lease.
     #[serde(default)]
-    pub records_since: u64,
+    pub records_since: Timestamp,
     /// Set when the lease's volumes were replaced with those of a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<VolumeRestore>,
-    /// The time of the last [`crate::service_note::ServiceNote`] that was written beside the lease's volumes; 0 for
-    /// none.
+    /// The time of the last [`crate::service_note::ServiceNote`] that was written beside the lease's volumes.
     #[serde(default)]
-    pub served_at: u64,
+    pub served_at: Timestamp,
     /// Who the tenant is, and what the owner of this host has decided against the lease.
     #[serde(default)]
     pub abuse: AbuseRecord,
@@ -96,13 +99,13 @@ pub struct Lease {
     pub traffic: Option<Allowance>,
 }
 
-/// The restore of a lease's volumes from its provider's backup. Times are unix seconds.
+/// The restore of a lease's volumes from its provider's backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeRestore {
     /// When the backup was made.
-    pub backup_at: u64,
+    pub backup_at: Timestamp,
     /// When the daemon noticed the restore.
-    pub noticed_at: u64,
+    pub noticed_at: Timestamp,
     /// Whether the stored manifest may be that of the backup, and older than the one on chain.
     #[serde(default)]
     pub may_lack_manifest: bool,
@@ -125,68 +128,101 @@ impl std::fmt::Display for MissedConfirmation {
     }
 }
 
-/// The count of a lease's downtime. Times are unix seconds by this machine's clock, and 0 stands for never.
+/// The count of a lease's downtime. Times are by this machine's clock, and [`Timestamp::EPOCH`] stands for never.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Downtime {
-    /// The time up to which downtime was counted.
+    /// The time up to which downtime was counted, in unix seconds.
     pub counted_at: u64,
     /// Downtime that the chain has billed, and that a pause has to give back.
     pub owed_seconds: u64,
     /// When the last of the owed seconds ended.
-    pub owed_until: u64,
+    pub owed_until: Timestamp,
     /// Downtime that the present pause does not cover. It is owed again when that pause ends.
-    pub deferred_seconds: u64,
+    #[serde(rename = "deferred_seconds", with = "iono_time::seconds")]
+    pub deferred: Duration,
     /// How long a killed workload has been billed, since the contract does not allow its close yet.
-    pub killed_seconds: u64,
+    #[serde(rename = "killed_seconds", with = "iono_time::seconds")]
+    pub killed: Duration,
     /// Downtime of announced maintenance that was not worth a transaction of its own. The holdback covers it, so it
     /// does not keep a running lease from being settled.
-    pub gathered_seconds: u64,
+    #[serde(rename = "gathered_seconds", with = "iono_time::seconds")]
+    pub gathered: Duration,
     /// A debt that is being refunded. It is stored first, so that a restart repeats exactly the same call.
     pub refund: Option<Refund>,
     /// How long the present start has taken. That becomes downtime if it ends in a fault.
-    pub starting_seconds: u64,
+    #[serde(rename = "starting_seconds", with = "iono_time::seconds")]
+    pub starting: Duration,
     /// Downtime that the tenant could have caused, since the last whole day without downtime.
-    pub doubtful_seconds: u64,
+    #[serde(rename = "doubtful_seconds", with = "iono_time::seconds")]
+    pub doubtful: Duration,
     /// How many pauses were made for downtime that the tenant could have caused.
     pub doubtful_pauses: u32,
     /// Whether the last counted moment was downtime.
     pub is_down: bool,
     /// When there was downtime last.
-    pub last_down_at: u64,
+    pub last_down_at: Timestamp,
     /// Whether a process of the lease was ever seen, ready or not.
     pub has_run: bool,
 }
 
-/// Downtime that is given back without a pause. Times are unix seconds by the chain's clock.
+/// Downtime that is given back without a pause. Times are by the chain's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refund {
     /// The first second of the downtime.
-    pub from: u64,
+    pub from: Timestamp,
     /// The second after the downtime's last one.
-    pub to: u64,
+    pub to: Timestamp,
 }
 
 impl Refund {
-    /// The length of the downtime in seconds.
+    /// The length of the downtime.
     #[must_use]
-    pub fn seconds(self) -> u64 {
-        self.to.saturating_sub(self.from)
+    pub fn length(self) -> Duration {
+        self.to.saturating_duration_since(self.from)
     }
 }
 
 impl Downtime {
-    /// The seconds that are to be given back as soon as possible.
+    /// The time up to which downtime was counted; `None` if it never was.
     #[must_use]
-    pub fn unrefunded_seconds(&self) -> u64 {
-        let refund_seconds = self.refund.map_or(0, Refund::seconds);
-        self.owed_seconds + self.deferred_seconds + self.killed_seconds + refund_seconds
+    pub fn counted_at(&self) -> Option<Timestamp> {
+        (self.counted_at != 0).then_some(Timestamp::from_secs(self.counted_at))
+    }
+
+    /// Notes that downtime was counted up to this time.
+    pub fn set_counted_at(&mut self, time: Timestamp) {
+        self.counted_at = time.as_secs();
+    }
+
+    /// Downtime that the chain has billed, and that a pause has to give back.
+    #[must_use]
+    pub fn owed(&self) -> Duration {
+        Duration::from_secs(self.owed_seconds)
+    }
+
+    /// The same count with this much owed.
+    #[must_use]
+    pub fn with_owed(self, owed: Duration) -> Self {
+        Self { owed_seconds: owed.as_secs(), ..self }
+    }
+
+    /// Adds to the downtime that is owed.
+    pub fn add_owed(&mut self, more: Duration) {
+        self.owed_seconds += more.as_secs();
+    }
+
+    /// The time that is to be given back as soon as possible.
+    #[must_use]
+    pub fn unrefunded(&self) -> Duration {
+        let being_refunded = self.refund.map_or(Duration::ZERO, Refund::length);
+        self.owed() + self.deferred + self.killed + being_refunded
     }
 
     /// Whether anything is to be given back, now or later.
     #[must_use]
     pub fn has_debt(&self) -> bool {
-        self.unrefunded_seconds() + self.gathered_seconds > 0
+        self.unrefunded() + self.gathered > Duration::ZERO
     }
 
     /// The same count with nothing to give back.
@@ -194,9 +230,9 @@ impl Downtime {
     pub fn without_debt(self) -> Self {
         Self {
             owed_seconds: 0,
-            deferred_seconds: 0,
-            killed_seconds: 0,
-            gathered_seconds: 0,
+            deferred: Duration::ZERO,
+            killed: Duration::ZERO,
+            gathered: Duration::ZERO,
             refund: None,
             ..self
         }
@@ -204,9 +240,10 @@ impl Downtime {
 
     /// Whether an active lease may be settled. No pause can give back time that is settled.
     #[must_use]
-    pub fn allows_settlement(&self, host_now: u64) -> bool {
-        let uncounted_seconds = host_now.saturating_sub(self.counted_at);
-        self.counted_at == 0 || self.unrefunded_seconds() + uncounted_seconds <= MAX_UNREFUNDED_SECONDS
+    pub fn allows_settlement(&self, host_now: Timestamp) -> bool {
+        let Some(counted_at) = self.counted_at() else { return true };
+        let uncounted = host_now.saturating_duration_since(counted_at);
+        self.unrefunded() + uncounted <= MAX_UNREFUNDED
     }
 }
 
@@ -222,8 +259,8 @@ pub struct Membership {
 /// The volumes of a lease that has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptVolumes {
-    /// When the volumes are deleted, in unix seconds by this machine's clock.
-    pub until: u64,
+    /// When the volumes are deleted, by this machine's clock.
+    pub until: Timestamp,
     /// The size of the volumes in MiB.
     pub mib: u64,
     /// Whether the volumes stay although the tenant has closed the lease.
@@ -256,18 +293,18 @@ impl LeaseFacts {
         WalletId(self.words.wallet)
     }
 
-    /// First billed second, unix time; 0 while pending.
+    /// When billing started; [`Timestamp::EPOCH`] while the lease is pending.
     #[must_use]
-    pub fn start(&self) -> u64 {
-        if self.words.settled_to == 0 { 0 } else { self.words.end.saturating_sub(self.words.duration.into()) }
+    pub fn start(&self) -> Timestamp {
+        if self.words.settled_to == 0 { Timestamp::EPOCH } else { self.words.start() }
     }
 }
 
 /// Why a workload does not run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WorkloadFailure {
-    /// Since when the workload fails, in unix seconds by this machine's clock.
-    pub since: u64,
+    /// Since when the workload fails, by this machine's clock.
+    pub since: Timestamp,
     /// Kind of failure.
     pub kind: FailureKind,
     /// Message for the tenant and the owner.
@@ -346,18 +383,18 @@ impl Lease {
             last_running: 0,
             failure: None,
             removed: false,
-            crash_notice_at: 0,
+            crash_notice_at: Timestamp::EPOCH,
             kept: None,
             discards_volumes: false,
             awaits_restore: false,
             network: None,
             working_manifest: None,
-            last_upload_at: 0,
+            last_upload_at: Timestamp::EPOCH,
             downtime: Downtime::default(),
             missed_confirmation: None,
-            records_since: 0,
+            records_since: Timestamp::EPOCH,
             restore: None,
-            served_at: 0,
+            served_at: Timestamp::EPOCH,
             abuse: AbuseRecord::default(),
             traffic: None,
         }
@@ -382,6 +419,17 @@ impl Lease {
         !self.stale || self.changed_during_read
     }
 
+    /// When the lease's workload was last seen running, by this machine's clock; `None` if it never was.
+    #[must_use]
+    pub fn last_running(&self) -> Option<Timestamp> {
+        (self.last_running != 0).then_some(Timestamp::from_secs(self.last_running))
+    }
+
+    /// Notes that the lease's workload runs at this time.
+    pub fn note_running(&mut self, now: Timestamp) {
+        self.last_running = now.as_secs();
+    }
+
     /// The lease's state as last read.
     #[must_use]
     pub fn state(&self) -> LeaseState {
@@ -390,7 +438,7 @@ impl Lease {
 
     /// Whether the lease may be settled: not before its downtime was counted and given back.
     #[must_use]
-    pub fn may_be_settled(&self, host_now: u64) -> bool {
+    pub fn may_be_settled(&self, host_now: Timestamp) -> bool {
         match self.state() {
             LeaseState::Active => self.downtime.allows_settlement(host_now),
             // The holdback does not protect the last seconds before a long pause.

@@ -7,6 +7,7 @@ pub mod followed_logs;
 pub mod host_id;
 pub mod lease;
 pub mod lease_search;
+pub mod lease_times;
 pub mod reader;
 pub mod seen_bids;
 pub mod stale_light_nodes;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use iono_primitives::{Attributes, LeaseId, TokenId};
+use iono_time::Timestamp;
 
 use super::HostNode;
 use super::capacity::{claims, lease_claims};
@@ -23,7 +24,7 @@ impl HostNode {
     /// Why no bids can be made at present: anything that would prevent a won lease from being confirmed and
     /// served.
     #[must_use]
-    pub fn bid_blocker(&self, host_now: u64) -> Option<String> {
+    pub fn bid_blocker(&self, host_now: Timestamp) -> Option<String> {
         let view = self.view();
         if view.is_stopping {
             return Some("the daemon is stopping".to_owned());
@@ -31,9 +32,10 @@ impl HostNode {
         if !view.caught_up || view.last_contact.is_none_or(|last| last.elapsed() > MAX_CHAIN_SILENCE) {
             return Some("this provider does not see the chain's head at present".to_owned());
         }
-        let skew = host_now.abs_diff(view.head.timestamp);
-        let most = self.config().bidding.max_clock_skew.0.as_secs();
+        let skew = host_now.abs_diff(view.head.time());
+        let most = self.config().bidding.max_clock_skew.0;
         if skew > most {
+            let (skew, most) = (skew.as_secs(), most.as_secs());
             return Some(format!(
                 "clocks: this machine and the chain are {skew} s apart, {most} s at most are safe"
             ));

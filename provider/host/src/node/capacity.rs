@@ -37,8 +37,7 @@ impl HostNode {
     /// Offered capacity that is neither leased, reserved nor used by kept volumes; the capacity of lease `except` counts
     /// as free.
     #[must_use]
-    pub fn free_capacity(&self, market: &MarketState, except: Option<u64>) -> FreeCapacity {
-        let except = except.map(LeaseId);
+    pub fn free_capacity(&self, market: &MarketState, except: Option<LeaseId>) -> FreeCapacity {
         let claims: Vec<Claim<'_>> =
             claims(market, self.host_id).filter(|claim| Some(claim.lease) != except).collect();
         self.free_beside(market, &claims, except)

@@ -1,9 +1,11 @@
 //! Adds gas to a provider's bids and quotes, and weighs it against its renewals.
 //! A light node adds none: its gateway pays the gas, and adds it.
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
-use iono_primitives::{LeaseId, Rate, TokenId};
+use iono_primitives::{LeaseId, Rate, TokenId, WalletId};
 
 use crate::market::reader::ReadError;
 use crate::market::state::MarketState;
@@ -40,9 +42,10 @@ impl HostNode {
         wei_to_dollars(cost.times(CHARGED_TRANSACTIONS), native_price)
     }
 
-    /// Whether so many seconds of a lease are worth less than the gas of a pause and its end.
-    pub(crate) fn is_below_gas_of_pause(&self, words: &LeaseWords, seconds: u64) -> bool {
-        let rent = words.rate().gross(seconds, DOLLAR_DECIMALS) * U256::from(self.token_price(words.token));
+    /// Whether so much time of a lease is worth less than the gas of a pause and its end.
+    pub(crate) fn is_below_gas_of_pause(&self, words: &LeaseWords, time: Duration) -> bool {
+        let rent =
+            words.rate().gross(time.as_secs(), DOLLAR_DECIMALS) * U256::from(self.token_price(words.token));
         let rent = Dollars(rent / (Dollars::whole(1).0 / conversion::PRICE_UNIT.0));
         let gas =
             self.cost_of_lease_gas().0 * U256::from(PAUSE_TRANSACTIONS) / U256::from(CHARGED_TRANSACTIONS);
@@ -88,8 +91,9 @@ impl HostNode {
     ) -> Result<Option<GasCharge>, Reason> {
         let Some(dollars) = self.gas_of_lease() else { return Ok(None) };
         let words = &order.words;
-        let unpaid = self.unpaid_gas(market, words.wallet);
-        check_unpaid(words.wallet, unpaid, self.config().bidding.max_unpaid_gas)?;
+        let wallet = WalletId(words.wallet);
+        let unpaid = self.unpaid_gas(market, wallet);
+        check_unpaid(wallet, unpaid, self.config().bidding.max_unpaid_gas)?;
         GasCharge::for_bid(dollars, words, asked, self.token_price(words.token)).map(Some)
     }
 
@@ -104,7 +108,7 @@ impl HostNode {
         price: Rate,
     ) -> anyhow::Result<Rate> {
         let price = price.max(self.min_price(lease, words).await?);
-        let now = self.view().head.timestamp;
+        let now = self.view().head.time();
         let mut rate = price;
         self.market().change_order(lease.into(), |tracked| {
             if let Some(charge) = &mut tracked.gas {
@@ -128,7 +132,7 @@ impl HostNode {
         Ok(renewal::min_price(words, marked.renewal.period, self.token_price(words.token), gas))
     }
 
-    /// Checks that a renewal by so many seconds is worth its gas.
+    /// Checks that a renewal by this period is worth its gas.
     ///
     /// # Errors
     /// Why it is not.
@@ -136,17 +140,17 @@ impl HostNode {
         &self,
         lease: LeaseId,
         words: &LeaseWords,
-        seconds: u64,
+        period: Duration,
     ) -> Result<(), Unprofitable> {
         let charge = self.market().orders().get(&lease.into()).and_then(|tracked| tracked.gas);
         let gas = LeaseGas { now: self.cost_of_lease_gas(), charged: charge.map(|charge| charge.dollars()) };
-        renewal::check(words, seconds, self.token_price(words.token), gas)
+        renewal::check(words, period, self.token_price(words.token), gas)
     }
 
-    fn unpaid_gas(&self, market: &MarketState, wallet: u64) -> Dollars {
-        let now = self.view().head.timestamp;
+    fn unpaid_gas(&self, market: &MarketState, wallet: WalletId) -> Dollars {
+        let now = self.view().head.time();
         let of_leases = market.leases().values().filter_map(|lease| {
-            let facts = lease.facts.as_ref().filter(|facts| facts.words.wallet == wallet)?;
+            let facts = lease.facts.as_ref().filter(|facts| facts.wallet() == wallet)?;
             let charge = market.orders().get(&lease.id.into())?.gas?;
             Some(charge.unpaid(&facts.words, self.token_price(facts.words.token), now).0)
         });

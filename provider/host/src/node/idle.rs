@@ -4,15 +4,17 @@ use std::time::Duration;
 
 use iono_chain::MAX_REST;
 use iono_primitives::LeaseState;
+use iono_time::Timestamp;
 
 use super::HostNode;
 use crate::bid_decision::provisional::waits_for_turn;
 use crate::market::lease::Lease;
+use crate::market::lease_times::LeaseTimes as _;
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 
-/// Seconds before a lease's end from which the follower does not rest. A lease is renewed or ended by the chain's time,
-/// which a rest lets fall behind. So no rest begins this close to its end.
-const ENDING_SECONDS: u64 = 2 * MAX_REST.as_secs();
+/// The time before a lease's end in which the follower does not rest. A lease is renewed or ended by the chain's
+/// time, which a rest lets fall behind. So no rest begins this close to its end.
+const ENDING_PHASE: Duration = MAX_REST.saturating_mul(2);
 /// The longest rest while a match that this host has lost may still be proven wrong. It would then have to confirm the
 /// lease in time, also if the WebSocket had dropped that log.
 const REST_AFTER_LOST_BID: Duration = Duration::from_secs(5);
@@ -23,10 +25,10 @@ impl HostNode {
     /// Whether a rest may have left this time of the chain behind. A pause that is dated from it would reach back too far,
     /// and the host would give away time that it has served.
     #[must_use]
-    pub fn is_behind_after_rest(&self, chain_now: u64) -> bool {
+    pub fn is_behind_after_rest(&self, chain_now: Timestamp) -> bool {
         let view = self.view();
         let is_head_old = view.last_contact.is_none_or(|at| at.elapsed() > MAX_HEAD_AGE);
-        let is_of_older_head = view.head.timestamp > chain_now + MAX_HEAD_AGE.as_secs();
+        let is_of_older_head = view.head.time() > chain_now + MAX_HEAD_AGE;
         self.reader.block_scale().is_above_one() && (is_head_old || is_of_older_head)
     }
 
@@ -36,7 +38,7 @@ impl HostNode {
         let head = self.view().head;
         let market = self.market();
         let has_urgent_order = market.orders().values().any(|tracked| is_order_urgent(tracked, head.number));
-        let has_urgent_lease = market.leases().values().any(|lease| is_lease_urgent(lease, head.timestamp));
+        let has_urgent_lease = market.leases().values().any(|lease| is_lease_urgent(lease, head.time()));
         !has_urgent_order && !has_urgent_lease
     }
 
@@ -61,9 +63,9 @@ fn is_order_urgent(tracked: &TrackedOrder, head: u64) -> bool {
     !tracked.is_over() && (has_bid || may_get_bid)
 }
 
-fn is_lease_urgent(lease: &Lease, chain_now: u64) -> bool {
+fn is_lease_urgent(lease: &Lease, chain_now: Timestamp) -> bool {
     let Some(facts) = &lease.facts else { return lease.stale };
-    let is_ending = facts.words.end <= chain_now + ENDING_SECONDS;
+    let is_ending = facts.words.end() <= chain_now + ENDING_PHASE;
     let is_changing = lease.sent_in.is_some();
     match lease.state() {
         LeaseState::Pending | LeaseState::None => true,
@@ -81,6 +83,7 @@ mod tests {
     use super::*;
     use crate::market::lease::LeaseFacts;
     use crate::order::LeaseSpec;
+    use crate::test_times::at;
 
     const NOW: u64 = 1_000;
 
@@ -104,14 +107,14 @@ mod tests {
         let cases = [
             ("unread", Lease::new(LeaseId(1), 0), true),
             ("pending", lease(LeaseState::Pending, 3_600), true),
-            ("near its end", lease(LeaseState::Paused, ENDING_SECONDS), true),
+            ("near its end", lease(LeaseState::Paused, ENDING_PHASE.as_secs()), true),
             ("changed by this host", Lease { sent_in: Some(7), ..running.clone() }, true),
             ("down", down, true),
             ("running", running, false),
             ("closed", lease(LeaseState::Closed, 0), false),
         ];
         for (name, lease, is_urgent) in cases {
-            assert_eq!(is_lease_urgent(&lease, NOW), is_urgent, "{name}");
+            assert_eq!(is_lease_urgent(&lease, at(NOW)), is_urgent, "{name}");
         }
     }
 }

@@ -15,6 +15,7 @@ use iono_database::{SharedStore, StoreError};
 use iono_primitives::{LeaseId, LightNodeId, TokenId};
 use iono_router::{AddressLeases, PortLeases, Router};
 use iono_runtime::{EventKind, Runtime};
+use iono_time::Timestamp;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{Notify, watch};
 
@@ -79,8 +80,8 @@ pub struct HostNode {
     pub(crate) holds: Holds,
     /// Incremented when owners, delegates or leases change.
     pub access_changed: watch::Sender<u64>,
-    /// When this host's records begin, unix seconds.
-    pub records_since: u64,
+    /// When this host's records begin.
+    pub records_since: Timestamp,
     market: Mutex<MarketState>,
     stale_light_nodes: Mutex<StaleLightNodes>,
     /// Held while the market state is written, so that an older state never overwrites a newer one.
@@ -111,8 +112,8 @@ pub struct NodeParts {
     pub ports: PortLeases,
     /// Public addresses that are assigned to leases.
     pub addresses: AddressLeases,
-    /// When this host's records begin, in unix seconds.
-    pub records_since: u64,
+    /// When this host's records begin.
+    pub records_since: Timestamp,
     /// The stored orders and leases.
     pub market: MarketState,
     /// The settings.

@@ -2,20 +2,21 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, B256};
 use iono_bindings::price_feeds::PriceFeeds;
 use iono_bindings::{ProfileWord, ProviderRecord, TokenWord};
 use iono_lease_api::Notice;
 use iono_runtime::{Enforcement, Machine};
+use iono_time::Timestamp;
 
 use crate::faults::FailedTrial;
 use crate::market::reader::Head;
 use crate::pricing::gas::TransactionCost;
 
-/// How far maintenance may be off its announced times, in seconds.
-const MAINTENANCE_TOLERANCE_SECONDS: u64 = 15 * 60;
+/// How far maintenance may be off its announced times.
+const MAINTENANCE_TOLERANCE: Duration = Duration::from_mins(15);
 
 /// Cached state of the chain, the engine and the machine.
 #[derive(Debug, Clone, Default)]
@@ -32,8 +33,8 @@ pub struct View {
     pub tokens: Vec<TokenWord>,
     /// The market's price feeds.
     pub feeds: PriceFeeds,
-    /// The chain's time when the price feeds were read, in unix seconds.
-    pub feeds_read_at: u64,
+    /// The chain's time when the price feeds were read.
+    pub feeds_read_at: Timestamp,
     /// The tokens' ERC-20 contracts.
     pub assets: Vec<Address>,
     /// The provider's record in the registry; `None` until it was read.
@@ -75,15 +76,16 @@ pub struct View {
 }
 
 impl View {
-    /// The expected end of maintenance, unless that is overdue at this unix time.
-    pub(crate) fn maintenance_until(&self, now: u64) -> Option<u64> {
-        self.notice.maintenance_until.filter(|end| now <= end + MAINTENANCE_TOLERANCE_SECONDS)
+    /// The expected end of maintenance, unless that is overdue at this time.
+    pub(crate) fn maintenance_until(&self, now: Timestamp) -> Option<Timestamp> {
+        let end = self.notice.maintenance_until.map(Timestamp::from_secs);
+        end.filter(|end| now <= *end + MAINTENANCE_TOLERANCE)
     }
 
-    /// Whether maintenance with an expected end is announced for about this unix time.
-    pub(crate) fn is_in_maintenance(&self, now: u64) -> bool {
-        let has_begun =
-            self.notice.maintenance_at.is_some_and(|start| start <= now + MAINTENANCE_TOLERANCE_SECONDS);
+    /// Whether maintenance with an expected end is announced for about this time.
+    pub(crate) fn is_in_maintenance(&self, now: Timestamp) -> bool {
+        let start = self.notice.maintenance_at.map(Timestamp::from_secs);
+        let has_begun = start.is_some_and(|start| start <= now + MAINTENANCE_TOLERANCE);
         has_begun && self.maintenance_until(now).is_some()
     }
 

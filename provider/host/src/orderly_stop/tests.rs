@@ -6,11 +6,12 @@ use super::*;
 use crate::market::events::MarketEvent;
 use crate::market::lease::LeaseFacts;
 use crate::market::state::tests::{HOST, bid, matched, order};
+use crate::test_times::at;
 
 const DEADLINE: u64 = 1_000;
 
 fn waits_for(market: &MarketState) -> String {
-    Commitments::of(market, HOST, DEADLINE).to_string()
+    Commitments::of(market, HOST, at(DEADLINE)).to_string()
 }
 
 fn read_lease(market: &mut MarketState, state: LeaseState) {
@@ -36,7 +37,7 @@ fn a_stop_waits_from_the_decision_to_bid_until_the_confirmation() {
     assert_eq!(waits_for(&market), "the confirmation of lease 1");
     read_lease(&mut market, LeaseState::Pending);
     assert_eq!(waits_for(&market), "the confirmation of lease 1");
-    assert!(Commitments::of(&market, HOST, DEADLINE + 1).is_empty(), "it is too late");
+    assert!(Commitments::of(&market, HOST, at(DEADLINE + 1)).is_empty(), "it is too late");
     read_lease(&mut market, LeaseState::Active);
     assert_eq!(waits_for(&market), "");
 }

@@ -9,11 +9,12 @@ mod tests;
 use alloy::primitives::U256;
 use iono_bindings::{LeaseWords, OrderWords};
 use iono_primitives::money::HOUR;
-use iono_primitives::{CloseReason, Rate};
-use iono_time::DAY;
+use iono_primitives::{CloseReason, Rate, WalletId};
+use iono_time::{Timestamp, days};
 use serde::{Deserialize, Serialize};
 
 use super::{to_dollars, to_rate};
+use crate::market::lease_times::LeaseTimes as _;
 use crate::reason::Reason;
 use crate::values::Dollars;
 
@@ -160,12 +161,12 @@ impl GasCharge {
         accepted.map_or(self.instalments, |quoted| quoted.instalments)
     }
 
-    /// The rate for new terms of a running lease at the unix time `now`: the price of its resources, and the gas that it
+    /// The rate for new terms of a running lease at the time `now`: the price of its resources, and the gas that it
     /// has not paid yet, spread over the time that it has left.
-    pub(crate) fn quote(&mut self, lease: &LeaseWords, price: Rate, now: u64) -> Rate {
+    pub(crate) fn quote(&mut self, lease: &LeaseWords, price: Rate, now: Timestamp) -> Rate {
         self.instalments = self.instalments_of(lease);
         let duration = u64::from(lease.duration);
-        let seconds_left = lease.end.saturating_sub(now).min(duration);
+        let seconds_left = lease.end().saturating_duration_since(now).as_secs().min(duration);
         let unpaid_seconds = self.instalments.paid_at_age.saturating_sub(duration - seconds_left);
         let unpaid = self.instalments.rate.0 * u128::from(unpaid_seconds);
         let rate = Rate(unpaid.div_ceil(seconds_left.max(1).into()));
@@ -176,7 +177,7 @@ impl GasCharge {
     }
 
     /// The gas that a lease's whole price has not covered, if its tenant has caused its end in the day before `now`.
-    pub(crate) fn unpaid(&self, lease: &LeaseWords, token_price: u128, now: u64) -> Dollars {
+    pub(crate) fn unpaid(&self, lease: &LeaseWords, token_price: u128, now: Timestamp) -> Dollars {
         let is_ended_by_tenant = matches!(
             lease.close_reason(),
             Some(
@@ -188,11 +189,11 @@ impl GasCharge {
                     | CloseReason::PolicyViolation
             )
         );
-        if !is_ended_by_tenant || lease.stopped_at + DAY <= now {
+        let stopped_at = lease.stopped_at().unwrap_or(Timestamp::EPOCH);
+        if !is_ended_by_tenant || stopped_at + days(1) <= now {
             return Dollars::default();
         }
-        let start = lease.end.saturating_sub(lease.duration.into());
-        let seconds = lease.stopped_at.saturating_sub(start);
+        let seconds = stopped_at.saturating_duration_since(lease.start()).as_secs();
         let worth = |rate, seconds| to_dollars(rate, token_price).0 * U256::from(seconds) / U256::from(HOUR);
         let expected = self.dollars.0 + self.opening_dollars.unwrap_or_default().0;
         let uncovered = expected.saturating_sub(worth(lease.rate(), seconds));
@@ -204,7 +205,7 @@ impl GasCharge {
 }
 
 /// Declines the orders of an escrow account whose leases have left more gas unpaid than the owner allows.
-pub(crate) fn check_unpaid(wallet: u64, unpaid: Dollars, limit: Dollars) -> Result<(), Reason> {
+pub(crate) fn check_unpaid(wallet: WalletId, unpaid: Dollars, limit: Dollars) -> Result<(), Reason> {
     if unpaid <= limit {
         return Ok(());
     }

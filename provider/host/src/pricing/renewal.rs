@@ -6,6 +6,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
 use iono_primitives::Rate;
@@ -18,7 +20,7 @@ use crate::values::Dollars;
 /// A renewal costs about as much as this many plain transactions.
 const RENEWAL_TRANSACTIONS: u64 = 3;
 /// The shortest renewal for which the provider bears a rise of the gas price. This bounds its loss in a day.
-const MIN_PROTECTED_SECONDS: u64 = HOUR;
+const MIN_PROTECTED_PERIOD: Duration = Duration::from_hours(1);
 /// The provider bears a rise of the gas price until a renewal costs this many times what it earns. Beyond that it waits
 /// for the price to fall.
 const MAX_LOSS_MULTIPLE: u64 = 10;
@@ -54,20 +56,20 @@ pub enum Unprofitable {
     },
 }
 
-/// Checks a renewal by so many seconds. The token's price is in 1e-8 dollars.
+/// Checks a renewal by this period. The token's price is in 1e-8 dollars.
 pub(crate) fn check(
     lease: &LeaseWords,
-    seconds: u64,
+    period: Duration,
     token_price: u128,
     gas: LeaseGas,
 ) -> Result<(), Unprofitable> {
-    let earned = provider_share(lease, seconds, token_price);
+    let earned = provider_share(lease, period, token_price);
     let gas_now = part_of_renewal(gas.now);
     if earned >= gas_now {
         return Ok(());
     }
     let has_covered_gas_at_bid = gas.charged.is_none_or(|charged| earned >= part_of_renewal(charged));
-    if seconds < MIN_PROTECTED_SECONDS || !has_covered_gas_at_bid {
+    if period < MIN_PROTECTED_PERIOD || !has_covered_gas_at_bid {
         return Err(Unprofitable::ShortPeriod { earned, gas: gas_now });
     }
     // A price without gas says nothing about how far the gas price has risen.
@@ -86,9 +88,9 @@ pub(crate) fn min_price(lease: &LeaseWords, period_seconds: u32, token_price: u1
     covering.min(lease.rate())
 }
 
-/// What so many seconds of a lease earn the provider. A gateway leaves its light node's share out.
-fn provider_share(lease: &LeaseWords, seconds: u64, token_price: u128) -> Dollars {
-    let rent = to_dollars(lease.rate(), token_price).0 * U256::from(seconds) / U256::from(HOUR);
+/// What a period of a lease earns the provider. A gateway leaves its light node's share out.
+fn provider_share(lease: &LeaseWords, period: Duration, token_price: u128) -> Dollars {
+    let rent = to_dollars(lease.rate(), token_price).0 * U256::from(period.as_secs()) / U256::from(HOUR);
     Dollars(rent * U256::from(own_basis_points(lease)) / U256::from(BASIS_POINTS))
 }
 

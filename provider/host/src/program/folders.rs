@@ -5,7 +5,7 @@ use futures::future::try_join_all;
 use iono_database::{SharedStore, StoreError};
 use iono_primitives::{LeaseId, ProviderId};
 use iono_runtime::Runtime;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use serde_json::json;
 
 use super::{output, sources};
@@ -80,7 +80,7 @@ async fn note_loss(store: &SharedStore, leases: &[LeaseId]) -> Result<()> {
     // No decision here depends on the host's id.
     let mut market = sources::leases(store, HostId::provider(ProviderId::default())).await?;
     for lease in leases {
-        market.change_lease(*lease, |lease| lease.records_since = unix_now());
+        market.change_lease(*lease, |lease| lease.records_since = Timestamp::now());
     }
     Ok(store.change(&market.take_changes()?).await?)
 }

@@ -8,6 +8,7 @@ use anyhow::{Result, bail};
 use iono_primitives::{LeaseId, ProviderId, WalletId};
 use iono_runtime::Runtime;
 use iono_runtime::traffic::{ConnectionQuery, RecordedConnection};
+use iono_time::Timestamp;
 use serde::Serialize;
 
 use super::{output, sources};
@@ -23,8 +24,8 @@ struct Suspect {
     /// The escrow account and its owner; `None` if they cannot be read.
     wallet: Option<WalletId>,
     owner: Option<Address>,
-    /// The time of the connection, in unix seconds.
-    at: u64,
+    /// The time of the connection.
+    at: Timestamp,
     /// Whether the connection opened then. Otherwise it had opened before.
     opened: bool,
     protocol: String,
@@ -88,19 +89,19 @@ async fn stored_leases(config: &Config) -> Result<BTreeMap<LeaseId, Lease>> {
     Ok(sources::leases(&store, HostId::provider(ProviderId(0))).await?.leases().clone())
 }
 
-fn why_none(query: &ConnectionQuery, recorded_since: Option<u64>) -> String {
+fn why_none(query: &ConnectionQuery, recorded_since: Option<Timestamp>) -> String {
     let at = utc::format(query.at);
     match recorded_since {
         None => "no connection of a lease is recorded; see traffic.record_days, and the check `traffic` in /readyz"
             .to_owned(),
-        Some(since) if query.at.saturating_add(query.within_seconds) < since => format!(
+        Some(since) if query.at + query.within < since => format!(
             "the record begins at {}, after {at}; traffic.record_days and traffic.record_size say how much is kept",
             utc::format(since)
         ),
         Some(_) => format!(
             "no lease had such a connection within {} s of {at}; check the time zone, widen --within, or search by \
              --to alone if a router in front of this machine changes ports",
-            query.within_seconds
+            query.within.as_secs()
         ),
     }
 }

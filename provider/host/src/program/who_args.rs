@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use clap::{ArgGroup, Args};
 use iono_runtime::traffic::ConnectionQuery;
+use iono_time::Timestamp;
 
 use crate::utc;
 use crate::values::Seconds;
@@ -14,7 +15,7 @@ use crate::values::Seconds;
 pub struct WhoArgs {
     /// Time of the connection: in UTC, or with an offset such as +0100.
     #[arg(long, value_name = "TIME", value_parser = utc::parse)]
-    at: u64,
+    at: Timestamp,
     /// Source port of the connection at this machine.
     #[arg(long)]
     port: Option<u16>,
@@ -30,7 +31,7 @@ impl WhoArgs {
     /// What to search the record for.
     #[must_use]
     pub fn query(&self) -> ConnectionQuery {
-        let within_seconds = self.within.0.as_secs();
-        ConnectionQuery { at: self.at, within_seconds, source_port: self.port, destination: self.to }
+        let within = self.within.whole();
+        ConnectionQuery { at: self.at, within, source_port: self.port, destination: self.to }
     }
 }

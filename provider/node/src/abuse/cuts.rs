@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use futures::future::try_join_all;
 use iono_host::lease::abuse::Cut;
-use iono_host::lease::abuse::billing::MAX_CUT_SECONDS;
+use iono_host::lease::abuse::billing::MAX_CUT;
 use iono_host::market::lease::Lease;
 use iono_host::node::HostNode;
 use iono_host::spans;
 use iono_primitives::LeaseId;
 use iono_runtime::{EventKind, RuntimeError};
-use iono_time::unix_now;
+use iono_time::{Timestamp, unix_now};
 use serde::Serialize;
 use serde_json::{Value, json};
 use tracing::Instrument as _;
@@ -43,8 +43,8 @@ enum Isolation {
 
 pub(super) struct Cuts {
     node: Arc<HostNode>,
-    /// When this process started, in unix seconds.
-    started_at: u64,
+    /// When this process started.
+    started_at: Timestamp,
     /// When each cut was last applied.
     applied_at: BTreeMap<LeaseId, Instant>,
     /// The leases from before this process whose network is known not to be cut.
@@ -53,7 +53,7 @@ pub(super) struct Cuts {
 
 impl Cuts {
     pub(super) fn new(node: Arc<HostNode>) -> Self {
-        Self { node, started_at: unix_now(), applied_at: BTreeMap::new(), connected: BTreeSet::new() }
+        Self { node, started_at: Timestamp::now(), applied_at: BTreeMap::new(), connected: BTreeSet::new() }
     }
 
     pub(super) async fn cut(&mut self, id: LeaseId, reason: String, ends_lease: bool) -> Result<Value> {
@@ -74,7 +74,7 @@ impl Cuts {
         let ends = if cut.ends_lease {
             "as soon as that costs no stake".to_owned()
         } else {
-            format!("{}, unless you undo the cut", format_time(cut.since + MAX_CUT_SECONDS))
+            format!("{}, unless you undo the cut", format_time((cut.began_at() + MAX_CUT).as_secs()))
         };
         record(&self.node, id, cut);
         // A store that fails must not keep the abuse going.
@@ -137,8 +137,8 @@ impl Cuts {
     /// Lifts a cut that the store does not know. A store that was lost or restored has forgotten a cut that the engine
     /// still has. Its lease would be billed again.
     async fn lift_forgotten_cut(&mut self, lease: &Lease) {
-        let start = lease.facts.as_ref().map_or(0, |facts| facts.start());
-        let is_older = (1..self.started_at).contains(&start);
+        let start = lease.facts.as_ref().map_or(Timestamp::EPOCH, |facts| facts.start());
+        let is_older = Timestamp::EPOCH < start && start < self.started_at;
         if !is_older || !self.node.serves(lease) || self.connected.contains(&lease.id) {
             return;
         }

@@ -6,10 +6,12 @@
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use alloy::primitives::Address;
 use anyhow::Result;
 use iono_database::{Change, SharedStore};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 const NAMESPACE: &str = "abuse";
@@ -17,15 +19,15 @@ const KEY: &str = "denied_owners";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct DenialList {
-    /// When the list was last changed, in unix seconds.
-    changed_at: u64,
+    /// When the list was last changed.
+    changed_at: Timestamp,
     pub(super) owners: BTreeSet<Address>,
 }
 
 impl DenialList {
-    /// The list that follows this one at the unix time `now`. It is later even if the clock was set back.
-    pub(super) fn replaced_by(&self, owners: BTreeSet<Address>, now: u64) -> Self {
-        Self { changed_at: now.max(self.changed_at + 1), owners }
+    /// The list that follows this one at the time `now`. It is later even if the clock was set back.
+    pub(super) fn replaced_by(&self, owners: BTreeSet<Address>, now: Timestamp) -> Self {
+        Self { changed_at: now.max(self.changed_at + Duration::from_secs(1)), owners }
     }
 }
 
@@ -80,6 +82,7 @@ impl DenialPlaces {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
+    use crate::test_times::at;
 
     async fn with_new_store(config_file: &Path) -> DenialPlaces {
         DenialPlaces::new(iono_database::connect("sqlite::memory:", "provider").await.unwrap(), config_file)
@@ -89,8 +92,8 @@ mod tests {
     async fn the_last_change_outlives_a_new_store_an_old_store_and_a_damaged_copy() {
         let folder = tempfile::tempdir().unwrap();
         let config_file = folder.path().join("provider.toml");
-        let first = DenialList::default().replaced_by([Address::repeat_byte(1)].into(), 500);
-        let second = first.replaced_by([Address::repeat_byte(2)].into(), 400);
+        let first = DenialList::default().replaced_by([Address::repeat_byte(1)].into(), at(500));
+        let second = first.replaced_by([Address::repeat_byte(2)].into(), at(400));
 
         let old = with_new_store(&config_file).await;
         old.save(&first).await.unwrap();
@@ -109,7 +112,7 @@ mod tests {
     async fn the_store_suffices_where_no_copy_can_be_written() {
         let folder = tempfile::tempdir().unwrap();
         let places = with_new_store(&folder.path().join("missing/provider.toml")).await;
-        let list = DenialList::default().replaced_by([Address::repeat_byte(1)].into(), 500);
+        let list = DenialList::default().replaced_by([Address::repeat_byte(1)].into(), at(500));
         places.save(&list).await.unwrap();
         assert_eq!(places.load().await.unwrap(), list);
     }

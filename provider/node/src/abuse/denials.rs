@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use futures::future::join_all;
 use iono_host::node::HostNode;
 use iono_primitives::WalletId;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 
 use super::denial_list::{DenialList, DenialPlaces};
@@ -73,7 +73,7 @@ impl Denials {
         }
         let has_room = owners.len() <= MAX_DENIED;
         ensure!(has_room, "{MAX_DENIED} owners are denied already; `provider deny --undo` makes room");
-        let list = self.denied.lock().replaced_by(owners, unix_now());
+        let list = self.denied.lock().replaced_by(owners, Timestamp::now());
         places.save(&list).await?;
         *self.denied.lock() = list;
         self.report();
@@ -86,7 +86,7 @@ impl Denials {
 
     /// Decides on an escrow account by its owner, as far as that is known.
     pub(super) fn admission_of(&self, wallet: WalletId, owner: Option<Address>) -> Admission {
-        if self.node.config().bidding.deny_wallets.contains(&wallet.0) {
+        if self.node.config().bidding.deny_wallets.contains(&wallet) {
             return Admission::Denied;
         }
         let denied = &self.denied.lock().owners;

@@ -22,7 +22,7 @@ use iono_host::reason::Reason;
 use iono_host::spans;
 use iono_matching::Weights;
 use iono_primitives::{LightNodeId, OrderId, Rate, WalletId};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 
 use super::late;
@@ -79,7 +79,7 @@ impl Decider {
     /// Decides on all orders that are ready for it.
     pub(super) fn decide_all(&self) -> Pass {
         let situation = self.situation();
-        let obstacle = self.node.bid_blocker(unix_now());
+        let obstacle = self.node.bid_blocker(Timestamp::now());
         let mut market = self.node.market();
         let mut selection = self.selection.lock();
         let mut pass = Pass::default();

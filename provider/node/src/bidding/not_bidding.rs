@@ -5,7 +5,7 @@ use iono_host::bid_decision::eligible;
 use iono_host::node::HostNode;
 use iono_host::reason::Reason;
 use iono_matching::eligibility::MachineKind;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 /// Why this provider does not bid at present; `None` while it bids.
 #[must_use]
@@ -14,7 +14,7 @@ pub fn reason(node: &HostNode) -> Option<Reason> {
     if !config.bidding.enabled {
         return Some(Reason::new("owner", "the owner switched bidding off (bidding.enabled)"));
     }
-    if let Some(obstacle) = node.bid_blocker(unix_now()) {
+    if let Some(obstacle) = node.bid_blocker(Timestamp::now()) {
         return Some(Reason::new("provider", obstacle));
     }
     let profile = node.view().profile;

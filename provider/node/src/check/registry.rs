@@ -9,7 +9,7 @@ use iono_identity::{Pin, ServerIdentity};
 use iono_matching::eligibility::MachineKind;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{Attributes, ProviderId, Region, Resources, TokenId};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use crate::{pins, tokens};
 use iono_host::bid_decision::eligible;
@@ -42,12 +42,12 @@ pub(super) async fn chain(
         Ok(id) => failed("chain", format!("the RPC serves chain {id}, the address book is for {chain_id}")),
         Err(error) => failed("chain", error.to_string()),
     });
-    let now = unix_now();
-    checks.push(match clock_problem(now, head.timestamp, config.bidding.max_clock_skew.0) {
+    let now = Timestamp::now();
+    checks.push(match clock_problem(now, head.time(), config.bidding.max_clock_skew.0) {
         Some(problem) => failed("clock", problem),
         None => passed(
             "clock",
-            format!("this machine and the chain are {} s apart", now.abs_diff(head.timestamp)),
+            format!("this machine and the chain are {} s apart", now.abs_diff(head.time()).as_secs()),
         ),
     });
     let Some(hot) = hot else { return };

@@ -1,11 +1,13 @@
 //! Ends a light node's lease that the gateway's owner has stopped for abuse.
 
+use std::time::Duration;
+
 use iono_host::lease::abuse::Cut;
 use iono_host::lease::abuse::billing::CutLease;
 use iono_host::lease::actions;
 use iono_host::market::lease::{Lease, LeaseFacts};
 use iono_runtime::EventKind;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::Gateway;
 
@@ -17,12 +19,18 @@ impl Gateway {
         self.close_ingress(facts.host().light_node, lease.id).await;
 
         let view = self.node.view();
-        let chain_now = view.head.timestamp;
+        let chain_now = view.head.time();
         if !view.caught_up || lease.sent_in.is_some() || self.node.is_behind_after_rest(chain_now) {
             return;
         }
         let Some(rules) = self.close_rules().await else { return };
-        let cut = CutLease { words: &facts.words, cut, owed_seconds: 0, chain_now, host_now: unix_now() };
+        let cut = CutLease {
+            words: &facts.words,
+            cut,
+            owed: Duration::ZERO,
+            chain_now,
+            host_now: Timestamp::now(),
+        };
         let Some(action) = cut.next_action(rules) else { return };
         if let Err(error) = actions::send(&self.node, lease.id, facts, action).await {
             tracing::warn!(lease = %lease.id, ?action, %error, "not sent yet");

@@ -13,7 +13,7 @@ use iono_host::transactor::LeaseAction;
 use iono_identity::Pin;
 use iono_lease_api::SignedQuote;
 use iono_primitives::{LeaseId, LeaseState, LightNodeId};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::Gateway;
 
@@ -51,7 +51,7 @@ impl Gateway {
         let fits = match act {
             LeaseAction::Confirm => state == LeaseState::Pending,
             LeaseAction::Pause { since } => {
-                state == LeaseState::Active && since <= unix_now().max(self.node.view().head.timestamp)
+                state == LeaseState::Active && since <= Timestamp::now().max(self.node.view().head.time())
             }
             // The light node does not know that tenants cannot reach this gateway.
             LeaseAction::Resume => {
@@ -106,14 +106,14 @@ impl Gateway {
         if !self.members().get_mut(&light_node).is_some_and(|member| member.quote_limit.allow()) {
             return Err("too many quotes within an hour".to_owned());
         }
-        let max_lifetime = 2 * self.node.config().money.quote_expiry.0.as_secs();
-        let now = self.node.view().head.timestamp.max(unix_now());
+        let max_lifetime = 2 * self.node.config().money.quote_expiry.whole();
+        let now = self.node.view().head.time().max(Timestamp::now());
         if facts.words.manifest_version != offer.version || facts.words.rate() != offer.old_rate {
             return Err("the lease has changed meanwhile".to_owned());
         }
         // The gateway's hot key signs the quote, so a light node must not bind it to a price for long.
         if offer.expiry > now + max_lifetime {
-            return Err(format!("a quote is good for {max_lifetime} s at most"));
+            return Err(format!("a quote is good for {} s at most", max_lifetime.as_secs()));
         }
         let offer = self.add_gas(offer).await.map_err(|error| error.to_string())?;
         self.node.transactor.sign_quote(offer).await.map_err(|error| error.to_string())

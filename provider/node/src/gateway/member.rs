@@ -7,6 +7,7 @@ use iono_host::public_addresses::IngressName;
 use iono_host::subnet::{Ingress, LightNodeOffer};
 use iono_identity::Pin;
 use iono_primitives::{LeaseId, LightNodeId};
+use iono_time::Timestamp;
 use iono_tunnel::ExposedPort;
 
 /// Changes on chain that a light node may request within an hour: each costs this provider gas.
@@ -14,7 +15,7 @@ const MAX_ACTIONS_PER_HOUR: usize = 120;
 /// Quotes that a light node may request within an hour: each is for a tenant.
 const MAX_QUOTES_PER_HOUR: usize = 1_200;
 /// How long a use counts against an hourly limit.
-const LIMIT_WINDOW: Duration = Duration::from_secs(iono_time::HOUR);
+const LIMIT_WINDOW: Duration = Duration::from_hours(1);
 
 /// What the gateway keeps about one light node.
 pub(super) struct Member {
@@ -24,8 +25,8 @@ pub(super) struct Member {
     pub(super) software: String,
     /// The light node's capacity for new leases.
     pub(super) offer: LightNodeOffer,
-    /// Unix time since when the light node is out of reach, if it is.
-    pub(super) lost_since: Option<u64>,
+    /// Since when the light node is out of reach, if it is.
+    pub(super) lost_since: Option<Timestamp>,
     /// A port of this machine that leads to the light node's HTTP router.
     pub(super) http: ExposedPort,
     /// The ingress of each of the light node's leases.
@@ -104,7 +105,7 @@ pub(super) fn mark_lost(
     members: &mut HashMap<LightNodeId, Member>,
     pin: Pin,
     connected: Option<LightNodeId>,
-    since: u64,
+    since: Timestamp,
 ) {
     for (light_node, member) in members.iter_mut().filter(|(_, member)| member.pin == pin) {
         if Some(*light_node) != connected {
@@ -140,6 +141,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::test_times::at;
 
     /// A machine that was registered again and again with its old key.
     #[tokio::test]
@@ -159,13 +161,13 @@ mod tests {
             let listener = TcpListener::bind(any_port).await.unwrap();
             let http = tunnel.expose_to_proxy(tunnel.ensure_session(pin), listener, "http").unwrap();
             members.insert(light_node, Member::new(pin, String::new(), http));
-            mark_lost(&mut members, pin, Some(light_node), 5);
+            mark_lost(&mut members, pin, Some(light_node), at(5));
             assert_eq!(connected(&members, pin), Some(light_node));
         }
-        mark_lost(&mut members, pin, None, 9);
+        mark_lost(&mut members, pin, None, at(9));
         assert_eq!(connected(&members, pin), None);
-        assert_eq!(members[&LightNodeId(1)].lost_since, Some(5));
-        assert_eq!(members[&LightNodeId(16)].lost_since, Some(9));
+        assert_eq!(members[&LightNodeId(1)].lost_since, Some(at(5)));
+        assert_eq!(members[&LightNodeId(16)].lost_since, Some(at(9)));
     }
 
     #[test]

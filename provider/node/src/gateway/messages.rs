@@ -2,13 +2,14 @@
 //! changes on chain.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use iono_host::spans;
 use iono_host::subnet::{GatewayMessage, HTTP, LightNodeMessage, VERSION};
 use iono_identity::Pin;
 use iono_primitives::LightNodeId;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_tunnel::Event;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
@@ -29,7 +30,7 @@ impl Gateway {
                 // The first message says which light node it is.
                 Some(Event::Connected { .. }) => {}
                 Some(Event::Disconnected { pin, unreachable_for }) => {
-                    self.mark_lost(pin, None, unreachable_for.as_secs())
+                    self.mark_lost(pin, None, unreachable_for)
                 }
                 Some(Event::Message { pin, bytes }) => self.handle_message(pin, &bytes).await,
                 None => return,
@@ -52,8 +53,8 @@ impl Gateway {
 
     /// Marks the light nodes with this key as lost, except the `connected` one. From the next reconciliation on,
     /// their leases refuse visitors; they are paused if it stays away.
-    fn mark_lost(&self, pin: Pin, connected: Option<LightNodeId>, unreachable_for: u64) {
-        let since = unix_now().saturating_sub(unreachable_for);
+    fn mark_lost(&self, pin: Pin, connected: Option<LightNodeId>, unreachable_for: Duration) {
+        let since = Timestamp::now() - unreachable_for;
         member::mark_lost(&mut self.members(), pin, connected, since);
     }
 
@@ -113,7 +114,7 @@ impl Gateway {
     async fn admit(&self, pin: Pin, version: u16, light_node: LightNodeId, software: String) {
         let refuse = |why: String| {
             tracing::warn!(%pin, %light_node, why, "a light node is refused");
-            self.mark_lost(pin, None, 0);
+            self.mark_lost(pin, None, Duration::ZERO);
             self.send(pin, &GatewayMessage::Refused { why });
         };
         if version != VERSION {
@@ -141,7 +142,7 @@ impl Gateway {
                 Err(error) => return refuse(format!("the gateway cannot open a port: {error}")),
             }
         }
-        self.mark_lost(pin, Some(light_node), 0);
+        self.mark_lost(pin, Some(light_node), Duration::ZERO);
         self.update_member(light_node, |member| {
             (member.software, member.lost_since) = (software, None);
             // The light node sends the ingress of all leases again.

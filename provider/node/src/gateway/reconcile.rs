@@ -10,12 +10,13 @@ use iono_host::faults::Subject;
 use iono_host::lease::actions;
 use iono_host::lease::next::Timeouts;
 use iono_host::market::lease::{Lease, LeaseFacts};
+use iono_host::market::lease_times::LeaseTimes as _;
 use iono_host::market::reader::CloseRules;
 use iono_host::spans;
 use iono_host::transactor::LeaseAction;
 use iono_primitives::{LeaseState, LightNodeId};
 use iono_tasks::Periodic;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tracing::Instrument as _;
 
 use super::Gateway;
@@ -25,13 +26,13 @@ use super::absence::{self, Connection, Evidence};
 const RECONCILE_INTERVAL: Duration = Duration::from_millis(500);
 /// Most leases that are handled at the same time.
 const MAX_CONCURRENT_LEASES: usize = 32;
-/// Seconds after a lease's end in which its light node can expire it itself.
-const EXPIRY_GRACE_PERIOD: u64 = 10;
-/// Seconds after the gateway's start in which a connected light node can give back the gateway's outage. Its leases
+/// The time after a lease's end in which its light node can expire it itself.
+const EXPIRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
+/// The time after the gateway's start in which a connected light node can give back the gateway's outage. Its leases
 /// are neither settled nor expired meanwhile.
-const RESTART_GRACE_PERIOD: u64 = 60;
-/// Seconds between two stored notes that a lease's light node is connected.
-const CONNECTED_PRECISION: u64 = 10;
+const RESTART_GRACE_PERIOD: Duration = Duration::from_mins(1);
+/// The time between two stored notes that a lease's light node is connected.
+const CONNECTED_PRECISION: Duration = Duration::from_secs(10);
 
 /// The next step of the gateway for a lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,42 +40,41 @@ enum RequiredStep {
     Nothing,
     /// Refuse visitors; pause the lease from this time on if the light node stays away.
     RefuseVisitors {
-        pause: Option<u64>,
+        pause: Option<Timestamp>,
     },
     Expire,
     Close,
 }
 
-/// Decides by the lease's state on chain, and by the time since when its light node is lost. Times are unix
-/// seconds.
+/// Decides by the lease's state on chain, and by the time since when its light node is lost.
 fn required_step(
     facts: &LeaseFacts,
-    lost_since: Option<u64>,
-    pause_after: u64,
-    host_now: u64,
-    chain_now: u64,
+    lost_since: Option<Timestamp>,
+    pause_after: Duration,
+    host_now: Timestamp,
+    chain_now: Timestamp,
 ) -> RequiredStep {
     let words = &facts.words;
     // An expired lease cannot be paused any more, so a loss before its end is given back first.
     let owes_pause = words.lease_state() == Some(LeaseState::Active)
         && lost_since.is_some_and(|since| {
-            chain_now.saturating_sub(host_now.saturating_sub(since)) + pause_after <= words.end
+            chain_now - host_now.saturating_duration_since(since) + pause_after <= words.end()
         });
     match words.lease_state() {
         Some(LeaseState::Closed) => RequiredStep::Close,
-        Some(LeaseState::Pending) if chain_now > words.end + EXPIRY_GRACE_PERIOD => RequiredStep::Expire,
+        Some(LeaseState::Pending) if chain_now > words.end() + EXPIRY_GRACE_PERIOD => RequiredStep::Expire,
         Some(LeaseState::Active | LeaseState::Paused)
-            if chain_now >= words.end + EXPIRY_GRACE_PERIOD && !owes_pause =>
+            if chain_now >= words.end() + EXPIRY_GRACE_PERIOD && !owes_pause =>
         {
             RequiredStep::Expire
         }
         Some(state @ (LeaseState::Active | LeaseState::Paused)) => match lost_since {
             None => RequiredStep::Nothing,
             Some(since) => {
-                let ago = host_now.saturating_sub(since);
+                let ago = host_now.saturating_duration_since(since);
                 let stays = ago >= pause_after;
                 // In the chain's time, which may differ from this machine's, and not before the last settlement.
-                let since = chain_now.saturating_sub(ago).max(words.settled_to);
+                let since = (chain_now - ago).max(words.settled_to());
                 RequiredStep::RefuseVisitors {
                     pause: (stays && state == LeaseState::Active).then_some(since),
                 }
@@ -88,7 +88,7 @@ impl Gateway {
     /// Reconciles the leases of all light nodes until the daemon ends.
     pub(super) async fn reconcile_leases(self: Arc<Self>) {
         // A light node that has not connected since the start counts as lost from then on.
-        let start = unix_now();
+        let start = Timestamp::now();
         let mut rounds = Periodic::starting_after_pause(RECONCILE_INTERVAL).until(&self.token);
         while rounds.next().await {
             let features = self.common_features();
@@ -125,10 +125,10 @@ impl Gateway {
         }
     }
 
-    async fn reconcile_lease(&self, lease: &Lease, start: u64) {
+    async fn reconcile_lease(&self, lease: &Lease, start: Timestamp) {
         let Some(facts) = &lease.facts else { return };
         let is_running = matches!(lease.state(), LeaseState::Active | LeaseState::Paused)
-            && self.node.view().head.timestamp < facts.words.end;
+            && self.node.view().head.time() < facts.words.end();
         if let Some(cut) = lease.abuse.cut.as_ref().filter(|_| is_running) {
             return self.end_for_abuse(lease, facts, cut).await;
         }
@@ -137,32 +137,32 @@ impl Gateway {
             Some(member) => member.lost_since.map_or(Connection::Open, Connection::LostAt),
             None => Connection::NotSeen,
         };
-        let uptime_seconds = unix_now().saturating_sub(start);
-        let connected_at = lease.downtime.counted_at;
-        let may_owe_outage = uptime_seconds < RESTART_GRACE_PERIOD && (1..start).contains(&connected_at);
-        if connection == Connection::Open
-            && !may_owe_outage
-            && unix_now() >= connected_at + CONNECTED_PRECISION
-        {
-            self.node.market().change_lease(lease.id, |lease| lease.downtime.counted_at = unix_now());
+        let uptime = Timestamp::now().saturating_duration_since(start);
+        let connected_at = lease.downtime.counted_at();
+        let may_owe_outage = uptime < RESTART_GRACE_PERIOD && connected_at.is_some_and(|note| note < start);
+        let is_note_due = connected_at.is_none_or(|note| Timestamp::now() >= note + CONNECTED_PRECISION);
+        if connection == Connection::Open && !may_owe_outage && is_note_due {
+            self.node
+                .market()
+                .change_lease(lease.id, |lease| lease.downtime.set_counted_at(Timestamp::now()));
         }
         // The note above needs no chain. Without it, a restart would take an outage of the chain for an absence.
         if !self.node.view().caught_up {
             return;
         }
-        let chain_now = self.node.view().head.timestamp;
-        let unsettled_seconds = chain_now.saturating_sub(facts.words.settled_to);
-        let settled_to = unix_now().saturating_sub(unsettled_seconds);
+        let chain_now = self.node.view().head.time();
+        let unsettled = chain_now.saturating_duration_since(facts.words.settled_to());
+        let settled_to = Timestamp::now() - unsettled;
         let lost_since =
             absence::lost_since(Evidence { connection, started_at: start, connected_at, settled_to });
         // Tenants reach their light nodes at the gateway's registered endpoint.
         let misregistered_since = self.node.faults.get(Subject::Record).map(|fault| fault.since);
-        let pause_after = self.settings.pause_after.0.as_secs();
+        let pause_after = self.settings.pause_after.whole();
         let act = match required_step(
             facts,
             lost_since.or(misregistered_since),
             pause_after,
-            unix_now(),
+            Timestamp::now(),
             chain_now,
         ) {
             RequiredStep::Nothing => {
@@ -171,7 +171,7 @@ impl Gateway {
             }
             RequiredStep::RefuseVisitors { pause } => {
                 self.set_reachable(lease.id, lost_since.is_none()).await;
-                let Some(since) = pause.filter(|_| uptime_seconds >= pause_after) else { return };
+                let Some(since) = pause.filter(|_| uptime >= pause_after) else { return };
                 if self.node.is_behind_after_rest(chain_now) {
                     self.node.head_needed.notify_waiters();
                     return;
@@ -207,6 +207,7 @@ mod tests {
     use iono_primitives::Resources;
 
     use super::*;
+    use crate::test_times::{at, secs};
 
     fn facts(state: LeaseState) -> LeaseFacts {
         let words = LeaseWords {
@@ -227,37 +228,42 @@ mod tests {
 
     #[test]
     fn leases_of_a_lost_light_node_are_paused_from_the_loss_on() {
-        let active = |lost_since, now| required_step(&facts(LeaseState::Active), lost_since, 10, now, now);
+        let active = |lost_since: Option<u64>, now| {
+            required_step(&facts(LeaseState::Active), lost_since.map(at), secs(10), at(now), at(now))
+        };
         assert_eq!(active(None, 2_000), RequiredStep::Nothing);
         assert_eq!(active(Some(1_995), 2_000), RequiredStep::RefuseVisitors { pause: None });
-        assert_eq!(active(Some(1_990), 2_000), RequiredStep::RefuseVisitors { pause: Some(1_990) });
+        assert_eq!(active(Some(1_990), 2_000), RequiredStep::RefuseVisitors { pause: Some(at(1_990)) });
         // Settled time is not paused.
-        assert_eq!(active(Some(900), 2_000), RequiredStep::RefuseVisitors { pause: Some(1_000) });
+        assert_eq!(active(Some(900), 2_000), RequiredStep::RefuseVisitors { pause: Some(at(1_000)) });
         // The chain's clock differs.
         assert_eq!(
-            required_step(&facts(LeaseState::Active), Some(1_990), 10, 2_000, 5_000),
-            RequiredStep::RefuseVisitors { pause: Some(4_990) }
+            required_step(&facts(LeaseState::Active), Some(at(1_990)), secs(10), at(2_000), at(5_000)),
+            RequiredStep::RefuseVisitors { pause: Some(at(4_990)) }
         );
-        let paused = required_step(&facts(LeaseState::Paused), Some(1_000), 10, 2_000, 2_000);
+        let paused =
+            required_step(&facts(LeaseState::Paused), Some(at(1_000)), secs(10), at(2_000), at(2_000));
         assert_eq!(paused, RequiredStep::RefuseVisitors { pause: None });
     }
 
     #[test]
     fn a_loss_before_the_end_is_given_back_before_the_lease_expires() {
-        let late = |state, lost_since| required_step(&facts(state), Some(lost_since), 10, 12_000, 12_000);
-        assert_eq!(late(LeaseState::Active, 5_000), RequiredStep::RefuseVisitors { pause: Some(5_000) });
+        let late = |state, lost_since| {
+            required_step(&facts(state), Some(at(lost_since)), secs(10), at(12_000), at(12_000))
+        };
+        assert_eq!(late(LeaseState::Active, 5_000), RequiredStep::RefuseVisitors { pause: Some(at(5_000)) });
         assert_eq!(late(LeaseState::Paused, 5_000), RequiredStep::Expire);
         assert_eq!(late(LeaseState::Active, 9_500), RequiredStep::Expire);
     }
 
     #[test]
     fn leases_are_expired_after_the_light_nodes_grace_period() {
-        let at = |state, now| required_step(&facts(state), None, 10, now, now);
-        assert_eq!(at(LeaseState::Active, 9_009), RequiredStep::Nothing);
-        assert_eq!(at(LeaseState::Active, 9_010), RequiredStep::Expire);
-        assert_eq!(at(LeaseState::Paused, 9_010), RequiredStep::Expire);
-        assert_eq!(at(LeaseState::Pending, 9_010), RequiredStep::Nothing);
-        assert_eq!(at(LeaseState::Pending, 9_011), RequiredStep::Expire);
-        assert_eq!(at(LeaseState::Closed, 2_000), RequiredStep::Close);
+        let step = |state, now| required_step(&facts(state), None, secs(10), at(now), at(now));
+        assert_eq!(step(LeaseState::Active, 9_009), RequiredStep::Nothing);
+        assert_eq!(step(LeaseState::Active, 9_010), RequiredStep::Expire);
+        assert_eq!(step(LeaseState::Paused, 9_010), RequiredStep::Expire);
+        assert_eq!(step(LeaseState::Pending, 9_010), RequiredStep::Nothing);
+        assert_eq!(step(LeaseState::Pending, 9_011), RequiredStep::Expire);
+        assert_eq!(step(LeaseState::Closed, 2_000), RequiredStep::Close);
     }
 }

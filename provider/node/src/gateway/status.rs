@@ -2,6 +2,7 @@
 
 use iono_host::subnet::LightNodeOffer;
 use iono_primitives::LightNodeId;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Gateway;
@@ -50,7 +51,7 @@ impl Gateway {
                     id: *id,
                     software: member.software.clone(),
                     address: session.and_then(|session| session.address()).map(|at| at.to_string()),
-                    lost_since: member.lost_since,
+                    lost_since: member.lost_since.map(Timestamp::as_secs),
                     offer: member.offer.clone(),
                     leases: member.leases.len(),
                     begun: member.history.begun,

@@ -20,6 +20,7 @@ use iono_bindings::enums::renewal_state;
 use iono_bindings::{ISpendingKeys, LeaseWords, RenewalInfo, profile_flags};
 use iono_chain::{SendError, Sender};
 use iono_host::market::lease::Lease;
+use iono_host::market::lease_times::LeaseTimes as _;
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::node::HostNode;
 use iono_host::pricing::renewal::Unprofitable;
@@ -27,7 +28,7 @@ use iono_host::spans;
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 use iono_runtime::EventKind;
 use iono_tasks::Periodic;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
@@ -62,8 +63,8 @@ impl RenewError {
 /// A renewal that is due.
 struct Due {
     lease: LeaseId,
-    /// The lease's end before the renewal, in unix seconds.
-    end: u64,
+    /// The lease's end before the renewal.
+    end: Timestamp,
     next: RenewalInfo,
 }
 
@@ -126,7 +127,7 @@ impl Renewer {
         let served = self.served_leases();
         self.find_keys(&served).await?;
 
-        let now = view.head.timestamp;
+        let now = view.head.time();
         let is_look_due = |lease: &&LeaseId| {
             self.known.get(*lease).and_then(Option::as_ref).is_some_and(|watch| watch.is_look_due(now))
         };
@@ -139,7 +140,7 @@ impl Renewer {
     }
 
     fn served_leases(&self) -> BTreeMap<LeaseId, LeaseWords> {
-        let now = unix_now();
+        let now = Timestamp::now();
         let market = self.node.market();
         let is_served = |lease: &&Lease| {
             lease.has_recent_facts()
@@ -170,13 +171,13 @@ impl Renewer {
     }
 
     /// Starts the lease's renewal if it is due and worth its gas.
-    fn handle(&mut self, lease: LeaseId, words: &LeaseWords, next: RenewalInfo, now: u64) {
+    fn handle(&mut self, lease: LeaseId, words: &LeaseWords, next: RenewalInfo, now: Timestamp) {
         let Some(Some(watch)) = self.known.get_mut(&lease) else { return };
-        watch.next_look = rules::next_look(now, words.end);
+        watch.next_look = rules::next_look(now, words.end());
         if next.state != renewal_state::DUE {
             return;
         }
-        if let Err(why) = self.node.check_renewal(lease, words, watch.judged_seconds(&next)) {
+        if let Err(why) = self.node.check_renewal(lease, words, watch.judged_period(&next)) {
             if !watch.is_refusal_reported {
                 watch.is_refusal_reported = true;
                 self.report_refusal(lease, why);
@@ -184,7 +185,7 @@ impl Renewer {
             return;
         }
         watch.note_sending();
-        let due = Due { lease, end: words.end, next };
+        let due = Due { lease, end: words.end(), next };
         let sender = self.sender.clone();
         let reader = self.node.reader.clone();
         let contract = self.contract;
@@ -248,12 +249,12 @@ async fn renew(
         sender.forget(&key).await?;
     }
     let mined = sent?;
-    let new_end = reader.at_or_after(mined.block).lease_words(*lease).await?.end;
+    let words = reader.at_or_after(mined.block).lease_words(*lease).await?;
     // The renewal was judged worth its gas for a certain time, but the tenant can change its mark before the
     // transaction is mined. That counts as a failure, so that the next attempt waits.
-    if new_end < end + next.secs.saturating_to::<u64>() {
+    if words.end() < *end + Duration::from_secs(next.secs.saturating_to()) {
         return Err(RenewError::Shortened);
     }
-    tracing::info!(%lease, new_end, gas = mined.gas_used, "lease renewed");
+    tracing::info!(%lease, new_end = words.end, gas = mined.gas_used, "lease renewed");
     Ok(mined.block)
 }

@@ -1,38 +1,41 @@
 //! Decides which leases a provider offers to renew, and when it asks the chain about them.
 
+use std::time::Duration;
+
 use iono_host::market::lease::Lease;
 use iono_primitives::LeaseState;
+use iono_time::Timestamp;
 
-/// Age in seconds beyond which a lease no longer counts as served. A workload, or a light node's connection, is noted
+/// Age beyond which a lease no longer counts as served. A workload, or a light node's connection, is noted
 /// every ten seconds. After this long without a note it is down.
-const MAX_NOTE_AGE_SECONDS: u64 = 60;
+const MAX_NOTE_AGE: Duration = Duration::from_mins(1);
 /// A lease is looked at again before this part of its remaining time has passed.
 const LOOKS_IN_REMAINING_TIME: u64 = 4;
 const MIN_PAUSE_SECONDS: u64 = 2;
 const MAX_PAUSE_SECONDS: u64 = 512;
 
-/// Whether the tenant gets what a renewal would pay for. `host_now` is this machine's unix time.
-pub(super) fn is_served(lease: &Lease, is_on_light_node: bool, host_now: u64) -> bool {
+/// Whether the tenant gets what a renewal would pay for. `host_now` is this machine's time.
+pub(super) fn is_served(lease: &Lease, is_on_light_node: bool, host_now: Timestamp) -> bool {
     if lease.state() != LeaseState::Active || lease.removed {
         return false;
     }
-    let is_recent = |noted_at: u64| host_now.saturating_sub(noted_at) <= MAX_NOTE_AGE_SECONDS;
+    let is_recent = |noted_at| host_now.saturating_duration_since(noted_at) <= MAX_NOTE_AGE;
     if is_on_light_node {
-        return is_recent(lease.downtime.counted_at);
+        return lease.downtime.counted_at().is_some_and(is_recent);
     }
     // A first start may take longer than a short period. If it never succeeds, its time limit closes the lease.
-    let is_starting = lease.last_running == 0;
-    !lease.downtime.is_down && (is_starting || is_recent(lease.last_running))
+    let is_starting_or_running = lease.last_running().is_none_or(is_recent);
+    !lease.downtime.is_down && is_starting_or_running
 }
 
-/// When to read the mark of a lease again. Times are unix seconds by the chain's clock.
+/// When to read the mark of a lease again. Times are by the chain's clock.
 ///
 /// A tenant can set a mark at any time, so the looks get denser towards the lease's end. Their times are multiples of a
 /// power of two, so that the looks at many leases coincide and share one request.
-pub(super) fn next_look(now: u64, lease_end: u64) -> u64 {
-    let longest_pause = lease_end.saturating_sub(now) / LOOKS_IN_REMAINING_TIME;
+pub(super) fn next_look(now: Timestamp, lease_end: Timestamp) -> Timestamp {
+    let longest_pause = lease_end.saturating_duration_since(now).as_secs() / LOOKS_IN_REMAINING_TIME;
     let pause = 1 << longest_pause.clamp(MIN_PAUSE_SECONDS, MAX_PAUSE_SECONDS).ilog2();
-    (now + 1).next_multiple_of(pause)
+    Timestamp::from_secs((now.as_secs() + 1).next_multiple_of(pause))
 }
 
 #[cfg(test)]
@@ -47,6 +50,7 @@ mod tests {
     use iono_time::{DAY, HOUR, MINUTE};
 
     use super::*;
+    use crate::test_times::at;
 
     const NOW: u64 = 1_800_000_007;
 
@@ -63,7 +67,7 @@ mod tests {
     }
 
     fn looks(lease_end: u64) -> Vec<u64> {
-        let all = std::iter::successors(Some(NOW), |now| Some(next_look(*now, lease_end)));
+        let all = std::iter::successors(Some(NOW), |now| Some(next_look(at(*now), at(lease_end)).as_secs()));
         all.take_while(|time| *time < lease_end).collect()
     }
 
@@ -82,7 +86,7 @@ mod tests {
             ("its light node is connected", lease(Active, 0, up), true, true),
             ("its light node is away", lease(Active, 0, absent), true, false),
         ] {
-            assert_eq!(is_served(&lease, is_on_light_node, NOW), expected, "{case}");
+            assert_eq!(is_served(&lease, is_on_light_node, at(NOW)), expected, "{case}");
         }
     }
 

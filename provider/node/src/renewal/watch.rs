@@ -4,16 +4,16 @@ use std::time::{Duration, Instant};
 
 use iono_bindings::RenewalInfo;
 use iono_tasks::{Backoff, Retries};
-use iono_time::DAY;
+use iono_time::{Timestamp, days};
 
 /// The backoff after a renewal that may have cost gas. A tenant can make a renewal fail in its block, at the provider's
 /// cost. So each further attempt waits twice as long.
-const RETRY: Backoff = Backoff::doubling(Duration::from_secs(2), Duration::from_secs(DAY));
+const RETRY: Backoff = Backoff::doubling(Duration::from_secs(2), days(1));
 
 /// What the provider keeps about the renewals of one lease of a spending key.
 pub(super) struct Watch {
-    /// When the lease's mark for renewal is read next, in unix seconds by the chain's clock.
-    pub(super) next_look: u64,
+    /// When the lease's mark for renewal is read next, by the chain's clock.
+    pub(super) next_look: Timestamp,
     /// Whether the tenant was told that its renewal does not pay for its gas.
     pub(super) is_refusal_reported: bool,
     is_sending: bool,
@@ -25,7 +25,7 @@ pub(super) struct Watch {
 impl Watch {
     pub(super) fn new() -> Self {
         Self {
-            next_look: 0,
+            next_look: Timestamp::EPOCH,
             is_refusal_reported: false,
             is_sending: false,
             has_had_remainder: false,
@@ -34,15 +34,17 @@ impl Watch {
         }
     }
 
-    pub(super) fn is_look_due(&self, chain_now: u64) -> bool {
+    pub(super) fn is_look_due(&self, chain_now: Timestamp) -> bool {
         let is_held_back = self.retry_at.is_some_and(|time| Instant::now() < time);
         !self.is_sending && !is_held_back && chain_now >= self.next_look
     }
 
-    /// The seconds whose rent has to pay for the gas. The last renewal adds only what the mark's time and budget leave.
+    /// The time whose rent has to pay for the gas. The last renewal adds only what the mark's time and budget leave.
     /// That remainder counts as a whole period, but only once, since a tenant can mark a lease again and again.
-    pub(super) fn judged_seconds(&self, next: &RenewalInfo) -> u64 {
-        if self.has_had_remainder { next.secs.saturating_to() } else { next.renewal.period.into() }
+    pub(super) fn judged_period(&self, next: &RenewalInfo) -> Duration {
+        let seconds =
+            if self.has_had_remainder { next.secs.saturating_to() } else { next.renewal.period.into() };
+        Duration::from_secs(seconds)
     }
 
     pub(super) fn note_sending(&mut self) {
@@ -70,6 +72,7 @@ mod tests {
     use iono_bindings::Renewal;
 
     use super::*;
+    use crate::test_times::{at, secs};
 
     fn renewal(period: u32, seconds: u32) -> RenewalInfo {
         let renewal = Renewal { period, ..Renewal::default() };
@@ -80,10 +83,10 @@ mod tests {
     fn only_the_first_remainder_counts_as_a_whole_period() {
         let mut watch = Watch::new();
         watch.note_renewed(&renewal(3_600, 3_600));
-        assert_eq!(watch.judged_seconds(&renewal(3_600, 5)), 3_600);
+        assert_eq!(watch.judged_period(&renewal(3_600, 5)), secs(3_600));
         watch.note_renewed(&renewal(3_600, 5));
         watch.note_renewed(&renewal(3_600, 3_600));
-        assert_eq!(watch.judged_seconds(&renewal(3_600, 5)), 5);
+        assert_eq!(watch.judged_period(&renewal(3_600, 5)), secs(5));
     }
 
     #[test]
@@ -91,7 +94,7 @@ mod tests {
         let mut watch = Watch::new();
         watch.note_sending();
         watch.note_failed(false);
-        assert!(watch.is_look_due(1));
+        assert!(watch.is_look_due(at(1)));
     }
 
     #[test]
@@ -99,12 +102,12 @@ mod tests {
         let mut watch = Watch::new();
         for _ in 0..12 {
             watch.note_sending();
-            assert!(!watch.is_look_due(1));
+            assert!(!watch.is_look_due(at(1)));
             watch.note_failed(true);
         }
         assert!(watch.retry_at.unwrap() > Instant::now() + Duration::from_secs(3_600));
-        assert!(!watch.is_look_due(1));
+        assert!(!watch.is_look_due(at(1)));
         watch.note_renewed(&renewal(60, 60));
-        assert!(watch.is_look_due(1));
+        assert!(watch.is_look_due(at(1)));
     }
 }

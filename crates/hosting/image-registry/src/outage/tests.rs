@@ -1,3 +1,5 @@
+use iono_time::HOUR;
+
 use super::*;
 
 #[test]

@@ -5,11 +5,12 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bollard::models::ContainerCreateBody;
 use bollard::query_parameters::{CreateContainerOptions, StartContainerOptions};
 use iono_runtime::{RuntimeError, Service};
-use iono_time::machine_unix_now;
+use iono_time::{Timestamp, machine_unix_now};
 
 use super::Leases;
 use super::gpus::{self, GpuAccess};
@@ -17,7 +18,7 @@ use crate::engine::{Engine, http_status, to_runtime_error};
 use crate::program_images;
 
 /// Age at which what a trial has left is removed. A younger trial may belong to a check that runs at the same time.
-const ABANDONED_AFTER_SECONDS: u64 = 600;
+const ABANDONED_AFTER: Duration = Duration::from_mins(10);
 const SHELL: &str = "/bin/sh";
 /// The trial's name in labels and messages.
 pub(super) const NAME: &str = "trial";
@@ -25,7 +26,7 @@ pub(super) const NAME: &str = "trial";
 impl Leases {
     /// See [`iono_runtime::Runtime::try_container`].
     pub(crate) async fn try_container(&self, cards: &[String]) -> Result<(), RuntimeError> {
-        if let Err(error) = self.remove_trials(ABANDONED_AFTER_SECONDS).await {
+        if let Err(error) = self.remove_trials(ABANDONED_AFTER).await {
             tracing::debug!(%error, "earlier trial containers were not removed");
         }
         let body = self.specs.trial_body(self.find_cards(NAME, cards).await?);
@@ -74,10 +75,11 @@ impl Leases {
     }
 
     /// Removes the containers and networks of trials that a killed process has left.
-    pub(crate) async fn remove_trials(&self, min_age_seconds: u64) -> Result<(), RuntimeError> {
+    pub(crate) async fn remove_trials(&self, min_age: Duration) -> Result<(), RuntimeError> {
         for trial in self.engine.containers_of_kind(None, NAME).await? {
-            let age_seconds = machine_unix_now().saturating_sub(trial.created.unwrap_or(0).unsigned_abs());
-            if let Some(id) = trial.id.filter(|_| age_seconds >= min_age_seconds) {
+            let created_at = Timestamp::from_secs(trial.created.unwrap_or(0).unsigned_abs());
+            let age = Timestamp::from_secs(machine_unix_now()).saturating_duration_since(created_at);
+            if let Some(id) = trial.id.filter(|_| age >= min_age) {
                 self.engine.remove_container(&id).await?;
             }
         }

@@ -9,6 +9,7 @@ use futures::{StreamExt, stream};
 use iono_hardware::{AGENT_PORT, Report};
 use iono_runtime::error::with_causes;
 use iono_runtime::{AgentAnswer, AgentStatus, Bandwidth, now};
+use iono_time::days;
 use k8s_openapi::api::core::v1::Pod;
 use parking_lot::Mutex;
 
@@ -19,7 +20,7 @@ const AGENT_PART: &str = "node-agent";
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between bandwidth measurements, and the time limit of one in each direction.
-const MEASURE_INTERVAL: Duration = Duration::from_secs(iono_time::DAY);
+const MEASURE_INTERVAL: Duration = days(1);
 const MEASURE_TIMEOUT: Duration = Duration::from_secs(4);
 /// MiB sent in each direction; on a slow network, as many as fit into the time limit.
 const MEASURE_MIB: usize = 32;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use iono_primitives::LeaseId;
 use iono_runtime::{ByteStream, RuntimeError, now, shell_copy};
-use iono_time::DAY;
+use iono_time::days;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams};
 use serde_json::{Value, json};
@@ -23,7 +23,7 @@ use crate::snapshot::Controller;
 /// Timeout for the reading pod's start, which includes pulling the image and attaching the volumes.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// A pod that a killed provider has left ends after this time.
-const LIFETIME: Duration = Duration::from_secs(DAY);
+const LIFETIME: Duration = days(1);
 
 /// Deletes the pod when it is dropped.
 struct Reader {

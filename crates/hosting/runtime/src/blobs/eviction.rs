@@ -8,10 +8,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use iono_time::HOUR;
-
 /// The time without use after which no upload or start is likely to wait for a blob.
-const IDLE_AFTER: Duration = Duration::from_secs(6 * HOUR);
+const IDLE_AFTER: Duration = Duration::from_hours(6);
 
 /// A file of the store. Its folder stands for its wallet.
 #[derive(Debug)]
@@ -70,7 +68,7 @@ mod tests {
         let file = |path: &str, bytes: u64, hours: u64| BlobFile {
             path: path.into(),
             bytes,
-            unused_for: Duration::from_secs(hours * HOUR),
+            unused_for: Duration::from_hours(hours),
         };
         let files = [
             file("big/new", 50, 0),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use iono_hardware::{existing_folder, total_and_free_bytes};
-use iono_time::{DAY, HOUR};
+use iono_time::days;
 use parking_lot::{Mutex, MutexGuard};
 
 use super::eviction::{BlobFile, victims};
@@ -14,8 +14,8 @@ use super::eviction::{BlobFile, victims};
 /// What each blob counts for beyond its size. This limits the number of files.
 pub(super) const OVERHEAD_BYTES: u64 = 1 << 20;
 /// The time without use after which a blob is removed.
-pub(super) const LIFETIME: Duration = Duration::from_secs(7 * DAY);
-const RECOUNT_INTERVAL: Duration = Duration::from_secs(HOUR);
+pub(super) const LIFETIME: Duration = days(7);
+const RECOUNT_INTERVAL: Duration = Duration::from_hours(1);
 /// Blobs may use one part in this many of the disk's spare bytes, unless the owner sets a limit.
 const DEFAULT_SHARE: u64 = 8;
 /// An eviction frees one part in this many of the limit, so that the files are not listed for every write.

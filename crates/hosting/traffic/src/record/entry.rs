@@ -3,6 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use iono_primitives::LeaseId;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// The size of each entry.
@@ -22,8 +23,8 @@ pub struct Flow {
 /// A connection of a lease at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordedConnection {
-    /// When the connection was seen, in unix seconds.
-    pub at: u64,
+    /// When the connection was seen.
+    pub at: Timestamp,
     /// The lease that opened it.
     pub lease: LeaseId,
     /// Whether it opened at that moment. Otherwise it had opened before.
@@ -34,7 +35,7 @@ pub struct RecordedConnection {
 
 impl RecordedConnection {
     pub(super) fn encode(&self, bytes: &mut Vec<u8>) {
-        bytes.extend(u32::try_from(self.at).unwrap_or(u32::MAX).to_be_bytes());
+        bytes.extend(u32::try_from(self.at.as_secs()).unwrap_or(u32::MAX).to_be_bytes());
         bytes.extend(self.lease.0.to_be_bytes());
         bytes.extend([u8::from(self.is_new), self.flow.protocol]);
         for end in [self.flow.source, self.flow.destination] {
@@ -51,7 +52,7 @@ impl RecordedConnection {
         let (source, rest) = decode_end(rest)?;
         let (destination, _) = decode_end(rest)?;
         Some(Self {
-            at: u32::from_be_bytes(*at).into(),
+            at: Timestamp::from_secs(u32::from_be_bytes(*at).into()),
             lease: LeaseId(u64::from_be_bytes(*lease)),
             is_new: is_new != 0,
             flow: Flow { protocol, source, destination },
@@ -67,7 +68,7 @@ fn decode_end(bytes: &[u8]) -> Option<(SocketAddrV4, &[u8])> {
 
 #[cfg(test)]
 impl RecordedConnection {
-    pub(super) fn example(at: u64, lease: u64, source_port: u16) -> Self {
+    pub(super) fn example(at: Timestamp, lease: u64, source_port: u16) -> Self {
         let source = SocketAddrV4::new(Ipv4Addr::new(192, 0, 2, 1), source_port);
         let destination = SocketAddrV4::new(Ipv4Addr::new(203, 0, 113, 7), 22);
         Self { at, lease: LeaseId(lease), is_new: true, flow: Flow { protocol: 6, source, destination } }
@@ -80,7 +81,7 @@ mod tests {
 
     #[test]
     fn the_stored_format_stays() {
-        let entry = RecordedConnection::example(1_800_000_000, 42, 40_312);
+        let entry = RecordedConnection::example(Timestamp::from_secs(1_800_000_000), 42, 40_312);
         let mut bytes = Vec::new();
         entry.encode(&mut bytes);
         assert_eq!(hex::encode(&bytes), "6b49d200000000000000002a0106c00002019d78cb0071070016");

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use iono_net::is_in_private_network;
 use iono_primitives::LeaseId;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 
 use super::conntrack::{self, Subscription, Tracked};
@@ -23,7 +23,7 @@ const LISTING_INTERVAL: Duration = Duration::from_secs(300);
 /// Delay after a failure, and between two looks at the settings while nothing is recorded.
 const IDLE_PAUSE: Duration = Duration::from_secs(1);
 /// A pod can connect before the provider has learned its address. So an unknown address is looked up again after this.
-const SECOND_LOOKUP_SECONDS: u64 = 25;
+const SECOND_LOOKUP_DELAY: Duration = Duration::from_secs(25);
 /// Largest number of connections that wait for their second lookup.
 const MAX_WAITING: usize = 100_000;
 /// With the value 0 here the kernel reports no new connections.
@@ -100,7 +100,7 @@ fn run(
 
 /// A connection whose lease is still to be looked up.
 struct Observation {
-    at: u64,
+    at: Timestamp,
     is_new: bool,
     connection: Tracked,
 }
@@ -131,7 +131,7 @@ impl Session {
     ) -> io::Result<()> {
         let entries = if retention.is_on() {
             let observations = self.read()?;
-            self.attribute(observations, directory, unix_now())
+            self.attribute(observations, directory, Timestamp::now())
         } else {
             self.subscription = None;
             Vec::new()
@@ -140,8 +140,8 @@ impl Session {
             Some(writer) => writer,
             none => none.insert(Writer::open(folder)?),
         };
-        writer.append(&entries, retention, unix_now())?;
-        writer.prune(retention, unix_now())?;
+        writer.append(&entries, retention, Timestamp::now())?;
+        writer.prune(retention, Timestamp::now())?;
         metrics::counter!("iono_connection_record_entries_total").increment(entries.len() as u64);
         metrics::gauge!("iono_connection_record_bytes").set(writer.total_bytes() as f64);
         Ok(())
@@ -157,7 +157,7 @@ impl Session {
         if batch.has_gap {
             metrics::counter!("iono_connection_record_gaps_total").increment(1);
         }
-        let at = unix_now();
+        let at = Timestamp::now();
         let opened = batch.opened.into_iter().map(|connection| Observation { at, is_new: true, connection });
         let listed = still_open.into_iter().map(|connection| Observation { at, is_new: false, connection });
         Ok(opened.chain(listed).collect())
@@ -183,9 +183,9 @@ impl Session {
         &mut self,
         observations: Vec<Observation>,
         directory: &dyn LeaseDirectory,
-        now: u64,
+        now: Timestamp,
     ) -> Vec<RecordedConnection> {
-        let due = self.waiting.partition_point(|observation| observation.at + SECOND_LOOKUP_SECONDS <= now);
+        let due = self.waiting.partition_point(|observation| observation.at + SECOND_LOOKUP_DELAY <= now);
         let mut entries: Vec<_> =
             self.waiting.drain(..due).filter_map(|observation| observation.to_entry(directory)).collect();
         for observation in observations {
@@ -206,6 +206,8 @@ impl Session {
 mod tests {
     use super::*;
 
+    const OPENED_AT: Timestamp = Timestamp::from_secs(100);
+
     const CONTAINER: Ipv4Addr = Ipv4Addr::new(10, 201, 0, 2);
 
     /// Has the lease of [`CONTAINER`], once that is known.
@@ -222,9 +224,9 @@ mod tests {
     }
 
     fn observation(origin: Ipv4Addr, destination: &str) -> Observation {
-        let mut flow = RecordedConnection::example(100, 7, 1).flow;
+        let mut flow = RecordedConnection::example(OPENED_AT, 7, 1).flow;
         flow.destination = destination.parse().unwrap();
-        Observation { at: 100, is_new: true, connection: Tracked { origin, flow, has_ended: false } }
+        Observation { at: OPENED_AT, is_new: true, connection: Tracked { origin, flow, has_ended: false } }
     }
 
     #[test]
@@ -235,7 +237,7 @@ mod tests {
         let (mut session, directory) = (Session::default(), OneLease(Some(LeaseId(7))));
         assert_eq!(
             session.attribute(observations, &directory, 100),
-            [RecordedConnection::example(100, 7, 1)]
+            [RecordedConnection::example(OPENED_AT, 7, 1)]
         );
         assert_eq!(session.attribute(Vec::new(), &directory, 200), []);
     }
@@ -244,8 +246,9 @@ mod tests {
     fn a_connection_from_before_its_address_was_known_keeps_its_time() {
         let mut session = Session::default();
         let early = vec![observation(CONTAINER, "203.0.113.7:22")];
-        assert_eq!(session.attribute(early, &OneLease(None), 100), []);
-        let later = session.attribute(Vec::new(), &OneLease(Some(LeaseId(7))), 100 + SECOND_LOOKUP_SECONDS);
-        assert_eq!(later, [RecordedConnection::example(100, 7, 1)]);
+        assert_eq!(session.attribute(early, &OneLease(None), OPENED_AT), []);
+        let later =
+            session.attribute(Vec::new(), &OneLease(Some(LeaseId(7))), OPENED_AT + SECOND_LOOKUP_DELAY);
+        assert_eq!(later, [RecordedConnection::example(OPENED_AT, 7, 1)]);
     }
 }

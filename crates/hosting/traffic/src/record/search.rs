@@ -4,25 +4,27 @@ use std::collections::HashSet;
 use std::io::{self, ErrorKind};
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::time::Duration;
 
-use iono_time::MINUTE;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::entry::{ENTRY_BYTES, RecordedConnection};
-use super::segments::{self, SEGMENT_SECONDS};
+use super::segments::{self, SEGMENT_SPAN};
 
 /// Largest number of connections in a result.
 const MAX_FOUND: usize = 20;
 /// An entry whose lease was not known at once is written up to this much later.
-const MAX_WRITE_DELAY_SECONDS: u64 = MINUTE;
+const MAX_WRITE_DELAY: Duration = Duration::from_mins(1);
 
 /// What a complaint says of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConnectionQuery {
-    /// When the connection was seen, in unix seconds.
-    pub at: u64,
-    /// How many seconds an entry may be away from `at`.
-    pub within_seconds: u64,
+    /// When the connection was seen.
+    pub at: Timestamp,
+    /// How far an entry may be away from `at`.
+    #[serde(rename = "within_seconds", with = "iono_time::seconds")]
+    pub within: Duration,
     /// The port that the connection came from.
     pub source_port: Option<u16>,
     /// The address that the connection went to.
@@ -31,14 +33,14 @@ pub struct ConnectionQuery {
 
 impl ConnectionQuery {
     fn fits(&self, entry: &RecordedConnection) -> bool {
-        entry.at.abs_diff(self.at) <= self.within_seconds
+        entry.at.abs_diff(self.at) <= self.within
             && self.source_port.is_none_or(|port| port == entry.flow.source.port())
             && self.destination.is_none_or(|address| address == *entry.flow.destination.ip())
     }
 
-    fn may_fit_segment_from(&self, start: u64) -> bool {
-        let earliest = self.at.saturating_sub(self.within_seconds).saturating_sub(SEGMENT_SECONDS);
-        let latest = self.at.saturating_add(self.within_seconds).saturating_add(MAX_WRITE_DELAY_SECONDS);
+    fn may_fit_segment_from(&self, start: Timestamp) -> bool {
+        let earliest = self.at - self.within - SEGMENT_SPAN;
+        let latest = self.at + self.within + MAX_WRITE_DELAY;
         (earliest..=latest).contains(&start)
     }
 }
@@ -48,8 +50,8 @@ impl ConnectionQuery {
 pub struct Findings {
     /// For each lease that fits, its entry that is nearest to the time. The nearest of all comes first.
     pub connections: Vec<RecordedConnection>,
-    /// Where the record begins, in unix seconds; `None` if it is empty.
-    pub recorded_since: Option<u64>,
+    /// Where the record begins; `None` if it is empty.
+    pub recorded_since: Option<Timestamp>,
     /// The records that could not be searched, each with the reason.
     pub unsearched: Vec<String>,
 }
@@ -115,13 +117,15 @@ mod tests {
             (NOON + DAY, 5, 40_000),
         ];
         for (at, lease, port) in noted {
+            let at = Timestamp::from_secs(at);
             writer.append(&[RecordedConnection::example(at, lease, port)], retention, at).unwrap();
         }
         let leases = |at, source_port, destination: Option<[u8; 4]>| {
             let destination = destination.map(Ipv4Addr::from);
-            let query = ConnectionQuery { at, within_seconds: 300, source_port, destination };
+            let at = Timestamp::from_secs(at);
+            let query = ConnectionQuery { at, within: Duration::from_mins(5), source_port, destination };
             let findings = find(folder.path(), &query).unwrap();
-            assert_eq!(findings.recorded_since, Some(NOON - HOUR + 10));
+            assert_eq!(findings.recorded_since, Some(Timestamp::from_secs(NOON - HOUR + 10)));
             findings.connections.iter().map(|entry| entry.lease.0).collect::<Vec<_>>()
         };
         assert_eq!(leases(NOON, Some(40_000), None), [2, 4]);

@@ -5,14 +5,15 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use iono_time::{DAY, HOUR};
+use iono_time::{Timestamp, days};
 use serde::{Deserialize, Serialize};
 
 use super::entry::{ENTRY_BYTES, RecordedConnection};
 
 /// How long one segment takes entries.
-pub(super) const SEGMENT_SECONDS: u64 = HOUR;
+pub(super) const SEGMENT_SPAN: Duration = Duration::from_hours(1);
 /// Minimum number of segments of a full record, so that it loses at most this fraction of its entries at once.
 const MIN_SEGMENTS: u64 = 16;
 /// Maximum size of a segment in bytes, since a search reads each segment into memory.
@@ -46,8 +47,8 @@ impl Retention {
 pub(super) struct Segment {
     /// Orders the segments even if the clock was set back.
     number: u64,
-    /// When it was begun, in unix seconds.
-    pub(super) start: u64,
+    /// When the segment was begun.
+    pub(super) start: Timestamp,
     bytes: u64,
 }
 
@@ -62,7 +63,7 @@ impl Segment {
         let (number, start) = name.to_str()?.strip_suffix(EXTENSION)?.split_once('-')?;
         Some(Self {
             number: number.parse().ok()?,
-            start: start.parse().ok()?,
+            start: Timestamp::from_secs(start.parse().ok()?),
             bytes: file.metadata().ok()?.len(),
         })
     }
@@ -84,7 +85,7 @@ pub(super) fn list(folder: &Path) -> io::Result<Vec<Segment>> {
 /// # Errors
 /// When a file cannot be deleted.
 pub fn remove_record(folder: &Path) -> io::Result<()> {
-    Writer::open(folder)?.prune(Retention::default(), 0)?;
+    Writer::open(folder)?.prune(Retention::default(), Timestamp::EPOCH)?;
     match fs::remove_dir(folder) {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::DirectoryNotEmpty) => Ok(()),
         removed => removed,
@@ -111,10 +112,10 @@ impl Writer {
     }
 
     /// Deletes what is too old or too much.
-    pub(super) fn prune(&mut self, retention: Retention, now: u64) -> io::Result<()> {
-        let keep_seconds = u64::from(retention.days) * DAY;
+    pub(super) fn prune(&mut self, retention: Retention, now: Timestamp) -> io::Result<()> {
+        let max_age = days(retention.days.into());
         while let Some(oldest) = self.segments.front() {
-            let is_expired = now.saturating_sub(oldest.start) >= keep_seconds;
+            let is_expired = now.saturating_duration_since(oldest.start) >= max_age;
             if !is_expired && self.total_bytes() <= retention.max_bytes {
                 break;
             }
@@ -134,7 +135,7 @@ impl Writer {
         &mut self,
         entries: &[RecordedConnection],
         retention: Retention,
-        now: u64,
+        now: Timestamp,
     ) -> io::Result<()> {
         if !retention.is_on() {
             return Ok(());
@@ -155,10 +156,10 @@ impl Writer {
     }
 
     /// Takes the file of the last segment, or begins another one.
-    fn file_with_room(&mut self, size: u64, retention: Retention, now: u64) -> io::Result<File> {
+    fn file_with_room(&mut self, size: u64, retention: Retention, now: Timestamp) -> io::Result<File> {
         let max_bytes = (retention.entries_per_segment() * ENTRY_BYTES) as u64;
         let has_room = |last: &Segment| {
-            last.bytes + size <= max_bytes && (last.start..last.start + SEGMENT_SECONDS).contains(&now)
+            last.bytes + size <= max_bytes && (last.start..last.start + SEGMENT_SPAN).contains(&now)
         };
         let last = self.segments.back();
         if let Some(file) = self.file.take().filter(|_| last.is_some_and(has_room)) {
@@ -177,7 +178,7 @@ impl Writer {
 mod tests {
     use super::*;
 
-    const START: u64 = 1_800_000_000;
+    const START: Timestamp = Timestamp::from_secs(1_800_000_000);
 
     fn bytes_on_disk(folder: &Path) -> u64 {
         list(folder).unwrap().iter().map(|segment| segment.bytes).sum()
@@ -190,12 +191,13 @@ mod tests {
         let max_bytes = (usual_per_minute * 24 * 60 * ENTRY_BYTES) as u64;
         let retention = Retention { days: 1, max_bytes };
         let mut writer = Writer::open(folder.path()).unwrap();
-        for now in (START..START + DAY).step_by(60) {
+        for minute in 0..24 * 60 {
+            let now = START + Duration::from_mins(minute);
             let entries = vec![RecordedConnection::example(now, 1, 1); 10 * usual_per_minute];
             writer.append(&entries, retention, now).unwrap();
             assert!(bytes_on_disk(folder.path()) <= max_bytes);
             // A new process takes the files of the last one into account.
-            if now.is_multiple_of(5 * HOUR) {
+            if minute.is_multiple_of(5 * 60) {
                 writer = Writer::open(folder.path()).unwrap();
             }
         }
@@ -208,10 +210,10 @@ mod tests {
         fs::write(folder.path().join("letter.txt"), "").unwrap();
         let retention = Retention { days: 2, max_bytes: 1 << 20 };
         let mut writer = Writer::open(folder.path()).unwrap();
-        for now in [START, START + DAY] {
+        for now in [START, START + days(1)] {
             writer.append(&[RecordedConnection::example(now, 1, 1)], retention, now).unwrap();
         }
-        for (now, entries) in [(START + 2 * DAY - 1, 2), (START + 2 * DAY, 1)] {
+        for (now, entries) in [(START + days(2) - Duration::from_secs(1), 2), (START + days(2), 1)] {
             writer.prune(retention, now).unwrap();
             assert_eq!(bytes_on_disk(folder.path()), entries * ENTRY_BYTES as u64);
         }

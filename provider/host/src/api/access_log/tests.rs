@@ -2,6 +2,7 @@
 
 use alloy::primitives::Address;
 use iono_lease_api::Action;
+use iono_time::HOUR;
 
 use super::*;
 
@@ -18,7 +19,7 @@ async fn restart(log: AccessLog) -> AccessLog {
     log.save_regularly(List::Allowed, SAVE_ALLOWED_EVERY).await;
     log.save_regularly(List::Refused, SAVE_REFUSED_EVERY).await;
     let log = AccessLog::new(log.store, CancellationToken::new());
-    log.prune(&HashSet::new(), unix_now()).await.unwrap();
+    log.prune(&HashSet::new(), Timestamp::now()).await.unwrap();
     log
 }
 
@@ -94,11 +95,11 @@ async fn a_record_lasts_as_long_as_its_lease_and_thirty_days_more() {
     log.record(allowed(Action::Shell, 1)).await;
     log.record(refused("expired", 2)).await;
     let log = restart(log).await;
-    let end = unix_now() + 180 * DAY;
+    let end = Timestamp::now() + days(180);
     log.prune(&HashSet::from([LEASE]), end).await.unwrap();
-    log.prune(&HashSet::new(), end + 29 * DAY).await.unwrap();
+    log.prune(&HashSet::new(), end + days(29)).await.unwrap();
     assert_eq!(log.accesses(LEASE).await.unwrap().accesses.len(), 2);
-    log.prune(&HashSet::new(), end + 30 * DAY).await.unwrap();
+    log.prune(&HashSet::new(), end + days(30)).await.unwrap();
     assert_eq!(log.accesses(LEASE).await.unwrap(), LeaseAccesses::default());
     assert!(log.store.documents(EXPIRIES).await.unwrap().is_empty());
 }

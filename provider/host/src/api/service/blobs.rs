@@ -1,20 +1,21 @@
 //! The blobs of a lease's wallet. The chain says which wallet that is, and no request does.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_lease_api::{ApiError, BlobDigest, BlobState, BlobStates, BlobUpload, ByteStream, FilePath};
 use iono_primitives::LeaseId;
 use iono_runtime::blobs::{BlobError, BlobStore, Stored};
 use iono_runtime::{RuntimeError, shell_copy};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::LeaseApiService;
 use crate::api::stream::{api_error, incoming};
 use crate::market::lease::WorkloadFailure;
 
 /// The precision of a lease's `last_upload_at`, which avoids a write for every piece.
-const UPLOAD_PRECISION_SECONDS: u64 = 5;
+const UPLOAD_PRECISION: Duration = Duration::from_secs(5);
 
 impl LeaseApiService {
     async fn blob_store(&self) -> Result<Arc<BlobStore>, ApiError> {
@@ -87,10 +88,10 @@ impl LeaseApiService {
     }
 
     fn note_upload(&self, lease: LeaseId) {
-        let now = unix_now();
+        let now = Timestamp::now();
         let mut market = self.node.market();
         let noted_at = market.leases().get(&lease).map_or(now, |known| known.last_upload_at);
-        if now >= noted_at + UPLOAD_PRECISION_SECONDS {
+        if now >= noted_at + UPLOAD_PRECISION {
             market.change_lease(lease, |known| known.last_upload_at = now);
         }
     }

@@ -10,7 +10,7 @@ use iono_lease_api::{
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::upload::Upload;
 use iono_runtime::{ReplicaShell, RuntimeError, VolumeKind, Workload, archive};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::LeaseApiService;
 use crate::api::stream::{self, api_error};
@@ -115,7 +115,7 @@ impl LeaseApiService {
     pub(super) async fn manifest_of_kept(&self, lease: LeaseId) -> Result<Arc<SaltedManifest>, ApiError> {
         let known = self.node.market().leases().get(&lease).cloned();
         let manifest = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
-        let is_kept = known.as_ref().is_some_and(|known| ending::is_kept(known, unix_now()));
+        let is_kept = known.as_ref().is_some_and(|known| ending::is_kept(known, Timestamp::now()));
         let (true, Some(manifest)) = (is_kept, &manifest) else {
             if manifest.is_some() && known.is_some_and(|known| !known.removed && known.kept.is_none()) {
                 return Err(being_stopped(lease));
@@ -139,7 +139,7 @@ impl LeaseApiService {
                     .market()
                     .leases()
                     .get(&lease)
-                    .is_some_and(|known| ending::is_kept(known, unix_now()));
+                    .is_some_and(|known| ending::is_kept(known, Timestamp::now()));
                 if is_kept {
                     piece
                 } else {
@@ -153,7 +153,7 @@ impl LeaseApiService {
     pub(super) async fn discard_kept(&self, lease: LeaseId) -> Result<(), ApiError> {
         let facts = self.read_facts(lease).await?;
         if facts.words.lease_state() != Some(LeaseState::Closed)
-            && !ending::has_expired(&facts, self.node.view().head.timestamp)
+            && !ending::has_expired(&facts, self.node.view().head.time())
         {
             return Err(ApiError::conflict("lease_open", format!("lease {lease} has not ended"), "close it"));
         }

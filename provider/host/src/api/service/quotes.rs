@@ -1,12 +1,15 @@
 //! Prices new terms of a lease for its tenant (SP-23).
 
+use std::time::Duration;
+
 use iono_lease_api::{ApiError, QuoteRequest, SignedQuote};
 use iono_primitives::{LeaseId, LeaseState, Rate, Region, TokenId};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::LeaseApiService;
 use crate::lease::abuse::AbuseRecord;
 use crate::market::lease::LeaseFacts;
+use crate::market::lease_times::LeaseTimes as _;
 use crate::order::LeaseSpec;
 use crate::pricing::{self, PriceRequest, Purpose, Token, to_dollars, to_rate};
 use crate::quote;
@@ -31,13 +34,13 @@ impl LeaseApiService {
             return Err(ApiError::conflict("no_quote", message, "`iono status` says why; order elsewhere"));
         }
         // An update settles all past time, so downtime before it could not be given back any more.
-        let unrefunded_seconds =
-            self.node.market().leases().get(&lease).map_or(0, |known| known.downtime.unrefunded_seconds());
+        let unrefunded = self.node.market().leases().get(&lease).map(|known| known.downtime.unrefunded());
         // Free seconds that make up for settled downtime would be free at any new size.
-        let free_until = facts.words.settled_to + u64::from(facts.words.unbilled);
-        let now = self.node.view().head.timestamp.max(unix_now());
-        let owed_seconds = unrefunded_seconds + free_until.saturating_sub(now);
-        if owed_seconds >= self.node.config().leases.pause_after.0.as_secs().max(1) {
+        let free_until = facts.words.free_until();
+        let now = self.node.view().head.time().max(Timestamp::now());
+        let owed = unrefunded.unwrap_or_default() + free_until.saturating_duration_since(now);
+        if owed >= self.node.config().leases.pause_after.whole().max(Duration::from_secs(1)) {
+            let owed_seconds = owed.as_secs();
             let message = format!("lease {lease} is owed {owed_seconds} s of downtime, at its present terms");
             return Err(ApiError::conflict(
                 "no_quote",
@@ -58,9 +61,9 @@ impl LeaseApiService {
             let message = format!("price: {rate} tokens asked here, {most} at most offered");
             return Err(ApiError::conflict("no_quote", message, "offer more, or ask for less"));
         }
-        let expiry = self.node.view().head.timestamp.max(unix_now())
-            + self.node.config().money.quote_expiry.0.as_secs();
-        let blocked = self.node.challenge_room.blocks_quote(unix_now(), expiry);
+        let expiry =
+            self.node.view().head.time().max(Timestamp::now()) + self.node.config().money.quote_expiry.0;
+        let blocked = self.node.challenge_room.blocks_quote(Timestamp::now(), expiry);
         if let Some(why) = blocked.filter(|_| spec.resources != facts.spec.resources) {
             return Err(ApiError::conflict("no_quote", why, "change the lease's size in half an hour"));
         }
@@ -86,7 +89,7 @@ impl LeaseApiService {
     ) -> Result<Rate, ApiError> {
         let no_quote = |why: String| ApiError::conflict("no_quote", why, "ask for less, or order elsewhere");
         let (config, words) = (self.node.config(), &facts.words);
-        let free = self.node.free_capacity(&self.node.market(), Some(lease.0));
+        let free = self.node.free_capacity(&self.node.market(), Some(lease));
         let allocation = free.place(spec).map_err(|reason| no_quote(reason.to_string()))?;
         let token = self.node.token(TokenId(words.token));
         let (word, asset) =
@@ -99,7 +102,7 @@ impl LeaseApiService {
             wallet: words.wallet,
             region: ordered.map_or(Region::ANY, |order| Region(order.region)),
             tier: ordered.map_or(0, |order| pricing::tier(&order)),
-            duration: words.end.saturating_sub(unix_now()),
+            duration: words.end().saturating_duration_since(Timestamp::now()).as_secs(),
             token: Token::new(TokenId(words.token), asset, &word),
             max_rate: max_rate.map(|rate| to_dollars(rate, word.price)),
             free_percent: free.percent_of(&self.node.offer()),

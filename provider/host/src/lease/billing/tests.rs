@@ -6,11 +6,12 @@ use super::*;
 use crate::lease::downtime::{EndingPause, count};
 use crate::lease::next::tests::{TIMEOUTS, anything, failing, running};
 use crate::market::lease::Downtime;
+use crate::test_times::{at, secs};
 
 const RESUME: Option<LeaseAction> = Some(LeaseAction::Resume);
 
 fn pause(since: u64) -> Option<LeaseAction> {
-    Some(LeaseAction::Pause { since })
+    Some(LeaseAction::Pause { since: at(since) })
 }
 
 fn close(reason: CloseReason) -> Option<LeaseAction> {
@@ -33,7 +34,7 @@ fn assert_actions(table: &[(LeaseSnapshot, Option<LeaseAction>)]) {
 
 #[test]
 fn a_pause_reaches_back_as_far_as_the_tenant_is_owed() {
-    let young = |now| LeaseSnapshot { has_run: false, start: 1_500, ..now };
+    let young = |now| LeaseSnapshot { has_run: false, start: at(1_500), ..now };
     let broken = || failing(FailureCause::Machine);
     assert_actions(&[
         (running(), None),
@@ -41,8 +42,8 @@ fn a_pause_reaches_back_as_far_as_the_tenant_is_owed() {
         (owing(60, broken()), pause(1_940)),
         (owing(300, running()), pause(1_700)),
         (owing(900, broken()), pause(1_500)),
-        (owing(900, LeaseSnapshot { unbilled_seconds: 100, ..broken() }), pause(1_600)),
-        (owing(100, LeaseSnapshot { end: 1_900, ..broken() }), pause(1_800)),
+        (owing(900, LeaseSnapshot { unbilled: secs(100), ..broken() }), pause(1_600)),
+        (owing(100, LeaseSnapshot { end: at(1_900), ..broken() }), pause(1_800)),
         (owing(60, LeaseSnapshot { has_run: false, ..broken() }), pause(1_940)),
         (owing(60, young(broken())), pause(1_500)),
         (
@@ -55,8 +56,13 @@ fn a_pause_reaches_back_as_far_as_the_tenant_is_owed() {
 
 #[test]
 fn a_lost_database_does_not_give_back_time_that_the_copy_shows_as_served() {
-    let lost =
-        LeaseSnapshot { has_run: false, records_since: 1_990, end: 1_950, host_is_down: true, ..running() };
+    let lost = LeaseSnapshot {
+        has_run: false,
+        records_since: at(1_990),
+        end: at(1_950),
+        host_is_down: true,
+        ..running()
+    };
     let downtime = Downtime { has_run: true, ..Downtime::default() };
     assert_actions(&[
         (owing(100, LeaseSnapshot { downtime, ..lost }), pause(1_850)),
@@ -79,7 +85,7 @@ fn a_pause_ends_when_the_tenant_has_to_pay_again() {
 
 #[test]
 fn a_doubtful_pause_is_bounded_and_never_ends_with_a_penalty() {
-    let downtime = Downtime { doubtful_seconds: 1_800, ..Downtime::default() };
+    let downtime = Downtime { doubtful: secs(1_800), ..Downtime::default() };
     let used_up = |cause| paused(LeaseSnapshot { downtime, ..failing(cause) });
     assert_actions(&[
         (paused(failing(FailureCause::Registry)), None),
@@ -98,10 +104,10 @@ fn a_manifest_that_was_never_sent_closes_the_lease_and_a_lost_one_pauses_it() {
     let silent = LeaseSnapshot { has_run: false, ..lost };
     assert_actions(&[
         (silent.clone(), None),
-        (LeaseSnapshot { chain_now: 4_601, ..silent }, close(CloseReason::ManifestMissing)),
-        (LeaseSnapshot { chain_now: 4_601, unbilled_seconds: 900, ..silent }, None),
-        (LeaseSnapshot { records_since: 1_950, ..silent }, pause(1_500)),
-        (LeaseSnapshot { chain_now: 4_601, is_routed: true, ..lost }, None),
+        (LeaseSnapshot { chain_now: at(4_601), ..silent }, close(CloseReason::ManifestMissing)),
+        (LeaseSnapshot { chain_now: at(4_601), unbilled: secs(900), ..silent }, None),
+        (LeaseSnapshot { records_since: at(1_950), ..silent }, pause(1_500)),
+        (LeaseSnapshot { chain_now: at(4_601), is_routed: true, ..lost }, None),
         (owing(5, lost.clone()), pause(1_995)),
         (paused(lost), None),
     ]);
@@ -109,7 +115,7 @@ fn a_manifest_that_was_never_sent_closes_the_lease_and_a_lost_one_pauses_it() {
 
 #[test]
 fn a_slow_upload_is_billed_and_awaited_until_it_falls_silent() {
-    let late = |cause| LeaseSnapshot { chain_now: 9_000, host_now: 9_000, ..failing(cause) };
+    let late = |cause| LeaseSnapshot { chain_now: at(9_000), host_now: at(9_000), ..failing(cause) };
     let no_image = late(FailureCause::Image);
     let no_manifest = LeaseSnapshot {
         manifest: ManifestState::Missing,
@@ -119,13 +125,13 @@ fn a_slow_upload_is_billed_and_awaited_until_it_falls_silent() {
         ..no_image
     };
     assert_actions(&[
-        (LeaseSnapshot { last_upload_at: 5_400, ..no_manifest }, None),
-        (LeaseSnapshot { last_upload_at: 5_399, ..no_manifest }, close(CloseReason::ManifestMissing)),
-        (LeaseSnapshot { last_upload_at: 7_200, ..no_image }, None),
-        (paused(LeaseSnapshot { last_upload_at: 7_200, ..no_image }), RESUME),
-        (LeaseSnapshot { last_upload_at: 7_199, ..no_image }, close(CloseReason::ImageUnavailable)),
+        (LeaseSnapshot { last_upload_at: at(5_400), ..no_manifest }, None),
+        (LeaseSnapshot { last_upload_at: at(5_399), ..no_manifest }, close(CloseReason::ManifestMissing)),
+        (LeaseSnapshot { last_upload_at: at(7_200), ..no_image }, None),
+        (paused(LeaseSnapshot { last_upload_at: at(7_200), ..no_image }), RESUME),
+        (LeaseSnapshot { last_upload_at: at(7_199), ..no_image }, close(CloseReason::ImageUnavailable)),
         (
-            LeaseSnapshot { last_upload_at: 9_000, ..late(FailureCause::Refused) },
+            LeaseSnapshot { last_upload_at: at(9_000), ..late(FailureCause::Refused) },
             close(CloseReason::PolicyViolation),
         ),
     ]);
@@ -133,8 +139,8 @@ fn a_slow_upload_is_billed_and_awaited_until_it_falls_silent() {
 
 #[test]
 fn a_workload_that_cannot_start_is_given_up_with_its_reason() {
-    let late = |cause| LeaseSnapshot { host_now: 5_000, ..failing(cause) };
-    let after_outage = Downtime { last_down_at: 4_900, ..Downtime::default() };
+    let late = |cause| LeaseSnapshot { host_now: at(5_000), ..failing(cause) };
+    let after_outage = Downtime { last_down_at: at(4_900), ..Downtime::default() };
     assert_actions(&[
         (failing(FailureCause::Image), None),
         (late(FailureCause::Image), close(CloseReason::ImageUnavailable)),
@@ -167,22 +173,24 @@ fn a_long_debt_is_given_back_whole_in_pauses_that_nobody_can_punish() {
         ("a part is settled", 39_000, 100_000, false, vec![10_000, 10_000, 10_000, 8_500]),
         ("it is over", 25_000, 30_000, false, vec![25_000]),
     ] {
-        let late = LeaseSnapshot { chain_now: 40_000, host_now: 40_000, end, host_is_down, ..running() };
+        let end = at(end);
+        let late =
+            LeaseSnapshot { chain_now: at(40_000), host_now: at(40_000), end, host_is_down, ..running() };
         let mut now = owing(owed_seconds, late);
         let mut pauses = Vec::new();
         while let Some(LeaseAction::Pause { since }) = next_action(&now, TIMEOUTS) {
-            let seconds = now.chain_now.min(end) - since;
-            pauses.push(seconds);
+            let length = now.chain_now.min(end).saturating_duration_since(since);
+            pauses.push(length.as_secs());
             assert!(pauses.len() <= expected.len(), "{case}: {pauses:?}");
             now = paused(LeaseSnapshot { paused_since: since, ..now });
-            now.downtime = count(&now, 0, TIMEOUTS);
+            now.downtime = count(&now, Duration::ZERO, TIMEOUTS);
             assert_eq!(owes_pause(&now, TIMEOUTS), pauses.len() < expected.len(), "{case}: {now:?}");
             if next_action(&now, TIMEOUTS) == RESUME {
-                let ending = EndingPause { since, unbilled_seconds: now.unbilled_seconds };
-                now.downtime = ending.count(&now, 0, TIMEOUTS);
+                let ending = EndingPause { since, unbilled: now.unbilled };
+                now.downtime = ending.count(&now, Duration::ZERO, TIMEOUTS);
                 now.state = LeaseState::Active;
-                now.unbilled_seconds += seconds;
-                now.downtime = ending.count(&now, 0, TIMEOUTS);
+                now.unbilled += length;
+                now.downtime = ending.count(&now, Duration::ZERO, TIMEOUTS);
             }
         }
         assert_eq!(pauses, expected, "{case}");

@@ -3,6 +3,7 @@
 use super::BillingDecision::{Billed, Doubtful, ProviderFault, Starting};
 use super::*;
 use crate::lease::next::tests::{failing, running};
+use crate::test_times::at;
 
 #[test]
 fn a_failure_is_free_only_if_the_tenant_gains_nothing_by_it() {
@@ -37,7 +38,7 @@ fn a_host_that_is_down_or_has_lost_the_manifest_is_not_paid() {
         (LeaseSnapshot { manifest: ManifestState::Unknown, ..lost }, ProviderFault),
         (LeaseSnapshot { is_routed: true, ..lost }, Billed),
         (LeaseSnapshot { has_run: false, ..lost }, Billed),
-        (LeaseSnapshot { has_run: false, records_since: 1_950, ..lost }, ProviderFault),
+        (LeaseSnapshot { has_run: false, records_since: at(1_950), ..lost }, ProviderFault),
     ] {
         assert_eq!(verdict(&now), expected, "{now:?}");
     }

@@ -2,10 +2,12 @@
 
 use iono_primitives::LeaseId;
 use iono_runtime::{Exit, ExitReason, ObservedService};
+use iono_time::DAY;
 
 use super::*;
 use crate::lease::next::FailureCause::{Machine, NotServing, Registry};
 use crate::lease::next::tests::{TIMEOUTS, failing, running};
+use crate::test_times::{at, secs};
 
 fn starting() -> LeaseSnapshot {
     LeaseSnapshot { has_processes: false, ..running() }
@@ -14,11 +16,11 @@ fn starting() -> LeaseSnapshot {
 /// The seconds that are owed when each state has lasted for its seconds.
 fn owed_after(states: &[(LeaseSnapshot, u64)]) -> u64 {
     let mut downtime = Downtime::default();
-    let mut host_now = 2_000;
+    let mut host_now = at(2_000);
     for (state, seconds) in states {
         for _ in 0..*seconds {
-            host_now += 1;
-            downtime = count(&LeaseSnapshot { downtime, host_now, ..*state }, 1, TIMEOUTS);
+            host_now += secs(1);
+            downtime = count(&LeaseSnapshot { downtime, host_now, ..*state }, secs(1), TIMEOUTS);
         }
     }
     downtime.owed_seconds
@@ -61,29 +63,39 @@ fn a_tenant_cannot_make_the_provider_pay_for_many_pauses() {
 
 #[test]
 fn an_outage_while_the_end_of_a_pause_is_unknown_is_given_back_once() {
-    let pause = EndingPause { since: 1_600, unbilled_seconds: 0 };
+    let pause = EndingPause { since: at(1_600), unbilled: secs(0) };
     let seems_paused = LeaseSnapshot { state: LeaseState::Paused, ..failing(Machine) };
-    let downtime = pause.count(&seems_paused, 200, TIMEOUTS);
+    let downtime = pause.count(&seems_paused, secs(200), TIMEOUTS);
     for (unbilled_seconds, owed) in [(100, 200), (350, 50), (400, 0)] {
         // The lease is read again before the blocks of the outage are.
-        let resumed = LeaseSnapshot { downtime, unbilled_seconds, chain_now: 1_700, ..running() };
-        assert_eq!(pause.count(&resumed, 1, TIMEOUTS).owed_seconds, owed, "a pause of {unbilled_seconds} s");
+        let resumed =
+            LeaseSnapshot { downtime, unbilled: secs(unbilled_seconds), chain_now: at(1_700), ..running() };
+        assert_eq!(
+            pause.count(&resumed, secs(1), TIMEOUTS).owed_seconds,
+            owed,
+            "a pause of {unbilled_seconds} s"
+        );
     }
 }
 
 #[test]
 fn downtime_before_an_arbiters_pause_is_owed_after_it() {
-    let downtime = Downtime { owed_seconds: 200, owed_until: 1_800, ..Downtime::default() };
+    let downtime = Downtime { owed_seconds: 200, owed_until: at(1_800), ..Downtime::default() };
     for (paused_since, owed) in [(1_900, 200), (1_750, 150), (1_600, 0), (1_500, 0)] {
         let state = LeaseState::Paused;
-        let mut paused =
-            LeaseSnapshot { state, paused_by_arbiter: true, paused_since, downtime, ..running() };
+        let mut paused = LeaseSnapshot {
+            state,
+            paused_by_arbiter: true,
+            paused_since: at(paused_since),
+            downtime,
+            ..running()
+        };
         for _ in 0..3 {
-            paused.downtime = count(&paused, 5, TIMEOUTS);
+            paused.downtime = count(&paused, secs(5), TIMEOUTS);
         }
-        let resumed = count(&LeaseSnapshot { downtime: paused.downtime, ..running() }, 5, TIMEOUTS);
+        let resumed = count(&LeaseSnapshot { downtime: paused.downtime, ..running() }, secs(5), TIMEOUTS);
         assert_eq!(resumed.owed_seconds, owed, "paused since {paused_since}");
-        assert_eq!(resumed.deferred_seconds, 0);
+        assert_eq!(resumed.deferred, Duration::ZERO);
     }
 }
 
@@ -96,9 +108,9 @@ fn the_time_in_which_the_machine_was_suspended_is_owed() {
         ("a night", 28_805, 5, 28_800),
         ("a sleep beyond the end", 500_000, 0, 98_000),
     ] {
-        let mut now = LeaseSnapshot { host_now: 2_000 + passed_seconds, ..running() };
-        now.downtime = count_sleep(&now, slept_seconds(passed_seconds, awake_seconds));
-        assert_eq!(count(&now, awake_seconds, TIMEOUTS).owed_seconds, owed, "{what}");
+        let mut now = LeaseSnapshot { host_now: at(2_000 + passed_seconds), ..running() };
+        now.downtime = count_sleep(&now, time_asleep(secs(passed_seconds), secs(awake_seconds)));
+        assert_eq!(count(&now, secs(awake_seconds), TIMEOUTS).owed_seconds, owed, "{what}");
     }
 }
 
@@ -138,7 +150,7 @@ fn the_daemons_absence_is_owed_unless_the_workload_did_without_it() {
         ("a start by the engine", 3_000, Some(observed(2_900, None)), false, 900),
         ("a return after the end", 500_000, None, false, 98_000),
     ] {
-        let now = LeaseSnapshot { downtime, host_now, ..running() };
+        let now = LeaseSnapshot { downtime, host_now: at(host_now), ..running() };
         assert_eq!(count_absence(&now, seen.as_ref(), needs_router, TIMEOUTS).owed_seconds, owed, "{what}");
     }
     let of_earlier_release = count_absence(&running(), None, true, TIMEOUTS);
@@ -149,8 +161,8 @@ fn the_daemons_absence_is_owed_unless_the_workload_did_without_it() {
 fn an_absence_costs_the_same_on_an_advanced_devnet() {
     let now = LeaseSnapshot {
         downtime: Downtime { counted_at: DAY + 2_000, ..Downtime::default() },
-        host_now: DAY + 3_000,
-        clock_offset: std::time::Duration::from_secs(DAY),
+        host_now: at(DAY + 3_000),
+        clock_offset: days(1),
         ..running()
     };
     let owed_seconds = |seen| count_absence(&now, Some(&seen), false, TIMEOUTS).owed_seconds;
@@ -168,7 +180,8 @@ fn a_daemon_begins_with_the_newer_of_its_two_counts() {
         ("no copy", 1_200, 10, None, 1_200),
         ("a new lease with the number of an old one", 0, 10, Some(5), 0),
     ] {
-        let now = LeaseSnapshot { downtime: counted(stored_at), records_since, ..running() };
+        let now =
+            LeaseSnapshot { downtime: counted(stored_at), records_since: at(records_since), ..running() };
         assert_eq!(last_count(&now, copied_at.map(counted)), counted(expected), "{case}");
     }
 }
@@ -176,8 +189,8 @@ fn a_daemon_begins_with_the_newer_of_its_two_counts() {
 #[test]
 fn time_that_may_have_to_be_given_back_is_not_settled() {
     let counted = Downtime { counted_at: 2_000, ..Downtime::default() };
-    assert!(counted.allows_settlement(2_010));
-    assert!(!counted.allows_settlement(9_000));
-    assert!(!Downtime { owed_seconds: 7_000, ..counted }.allows_settlement(2_010));
-    assert!(Downtime::default().allows_settlement(9_000), "an earlier release has not counted");
+    assert!(counted.allows_settlement(at(2_010)));
+    assert!(!counted.allows_settlement(at(9_000)));
+    assert!(!Downtime { owed_seconds: 7_000, ..counted }.allows_settlement(at(2_010)));
+    assert!(Downtime::default().allows_settlement(at(9_000)), "an earlier release has not counted");
 }

@@ -38,14 +38,17 @@ fn the_provider_is_blamed_by_evidence_and_not_by_the_words_of_an_error() {
             FailureCause::Unexplained,
         ),
     ] {
-        let failure = classify(&error.into(), trial, 0);
+        let failure = classify(&error.into(), trial, Timestamp::EPOCH);
         assert_eq!(cause(&failure, evidence, 10), expected, "{failure:?} {evidence:?}");
     }
 }
 
 #[test]
 fn a_container_that_never_starts_ends_like_one_that_crashes() {
-    let failure = WorkloadFailure { attempts: 10, ..classify(&cannot_start().into(), Outcome::Passed, 0) };
+    let failure = WorkloadFailure {
+        attempts: 10,
+        ..classify(&cannot_start().into(), Outcome::Passed, Timestamp::EPOCH)
+    };
     assert_eq!(cause(&failure, Evidence::default(), 10), FailureCause::Crashing);
     assert_eq!(cause(&failure, Evidence::default(), 11), FailureCause::NotServing);
     let old_replicas_serve = Evidence { has_processes: true, ..Evidence::default() };

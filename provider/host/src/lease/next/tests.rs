@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::test_times::{at, secs};
 
 pub(crate) const TIMEOUTS: Timeouts = Timeouts {
     manifest: Duration::from_secs(3_600),
@@ -16,24 +17,24 @@ pub(crate) const TIMEOUTS: Timeouts = Timeouts {
 pub(crate) fn running() -> LeaseSnapshot {
     LeaseSnapshot {
         state: LeaseState::Active,
-        start: 1_000,
-        end: 100_000,
-        settled_to: 1_500,
+        start: at(1_000),
+        end: at(100_000),
+        settled_to: at(1_500),
         paused_by_arbiter: false,
-        chain_now: 2_000,
-        host_now: 2_000,
+        chain_now: at(2_000),
+        host_now: at(2_000),
         clock_offset: Duration::ZERO,
         manifest: ManifestState::Current,
         is_routed: true,
-        last_upload_at: 0,
-        records_since: 10,
+        last_upload_at: at(0),
+        records_since: at(10),
         has_run: true,
         workload: Some(WorkloadState::Ready),
         has_completed: false,
         was_killed: false,
-        paused_since: 0,
+        paused_since: at(0),
         failing: None,
-        unbilled_seconds: 0,
+        unbilled: secs(0),
         closes_without_penalty: true,
         has_processes: true,
         host_is_down: false,
@@ -44,7 +45,7 @@ pub(crate) fn running() -> LeaseSnapshot {
 
 /// A lease of which nothing has run for 100 seconds.
 pub(crate) fn failing(cause: FailureCause) -> LeaseSnapshot {
-    let failing = Some(Failing { since: 1_900, cause });
+    let failing = Some(Failing { since: at(1_900), cause });
     LeaseSnapshot { workload: Some(WorkloadState::Unready), has_processes: false, failing, ..running() }
 }
 
@@ -69,19 +70,24 @@ fn a_healthy_lease_needs_no_step_and_a_broken_one_is_repaired() {
 
 #[test]
 fn a_pending_lease_is_confirmed_while_there_is_time() {
-    let pending =
-        LeaseSnapshot { state: LeaseState::Pending, start: 0, end: 2_010, settled_to: 0, ..running() };
+    let pending = LeaseSnapshot {
+        state: LeaseState::Pending,
+        start: at(0),
+        end: at(2_010),
+        settled_to: at(0),
+        ..running()
+    };
     assert_eq!(next(&pending), Step::Confirm);
-    assert_eq!(next(&LeaseSnapshot { chain_now: 2_010, ..pending.clone() }), Step::Confirm);
-    assert_eq!(next(&LeaseSnapshot { chain_now: 2_011, ..pending }), Step::Expire { remove: true });
+    assert_eq!(next(&LeaseSnapshot { chain_now: at(2_010), ..pending.clone() }), Step::Confirm);
+    assert_eq!(next(&LeaseSnapshot { chain_now: at(2_011), ..pending }), Step::Expire { remove: true });
 }
 
 #[test]
 fn a_workload_ends_only_when_both_clocks_have_passed_the_end() {
-    let over = LeaseSnapshot { end: 2_000, ..running() };
+    let over = LeaseSnapshot { end: at(2_000), ..running() };
     assert_eq!(next(&over), Step::Expire { remove: true });
-    assert_eq!(next(&LeaseSnapshot { host_now: 1_999, ..over.clone() }), Step::Expire { remove: false });
-    assert_eq!(next(&LeaseSnapshot { chain_now: 1_999, ..over }), Step::Idle);
+    assert_eq!(next(&LeaseSnapshot { host_now: at(1_999), ..over.clone() }), Step::Expire { remove: false });
+    assert_eq!(next(&LeaseSnapshot { chain_now: at(1_999), ..over }), Step::Idle);
 }
 
 #[test]
@@ -117,10 +123,10 @@ pub(crate) fn anything() -> impl Strategy<Value = LeaseSnapshot> {
         Just(FailureCause::Refused),
         Just(FailureCause::Machine)
     ];
-    let time = 0u64..20_000;
+    let time = (0u64..20_000).prop_map(at);
     (
         (state, manifest, workload, proptest::option::of((time.clone(), failure))),
-        (time.clone(), time.clone(), time.clone(), time.clone(), time.clone(), time.clone(), time),
+        (time.clone(), time.clone(), time.clone(), time.clone(), time.clone(), time, 0u64..20_000),
     )
         .prop_map(
             |(

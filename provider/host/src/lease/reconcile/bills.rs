@@ -7,15 +7,17 @@
 //! back yet.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use iono_lease_api::SaltedManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{EventKind, ObservedLease};
+use iono_time::Timestamp;
 use tracing::Instrument as _;
 
 use super::Reconciler;
 use super::progress::PassTime;
+use crate::engine_clock;
 use crate::faults::Subject;
 use crate::lease::abuse::AbuseRecord;
 use crate::lease::abuse::billing::CutLease;
@@ -27,8 +29,8 @@ use crate::lease::{actions, billing, downtime, refund};
 use crate::market::lease::{Downtime, Lease, LeaseFacts};
 use crate::transactor::LeaseAction;
 
-/// Seconds after which a count is stored although only its time has changed.
-const STORE_INTERVAL_SECONDS: u64 = 10;
+/// The time after which a count is stored although only its time has changed.
+const STORE_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Reconciler {
     /// The time limits by the owner's settings and the market's rules.
@@ -40,7 +42,7 @@ impl Reconciler {
     /// Reads the market's rules for closing, once a lease needs them. They never change.
     pub(super) async fn read_close_rules(&self) {
         let needs_rules = |lease: &Lease| {
-            lease.abuse.is_cut() || lease.downtime.doubtful_seconds > 0 || lease.downtime.has_debt()
+            lease.abuse.is_cut() || !lease.downtime.doubtful.is_zero() || lease.downtime.has_debt()
         };
         if self.close_rules.get().is_some() || !self.open_leases().iter().any(needs_rules) {
             return;
@@ -60,11 +62,8 @@ impl Reconciler {
         observed: Option<&ObservedLease>,
     ) {
         let timeouts = self.timeouts();
-        let this_pass = PassTime {
-            unix_seconds: now.host_now,
-            machine_seconds: iono_time::machine_unix_now(),
-            monotonic: Instant::now(),
-        };
+        let this_pass =
+            PassTime { host: now.host_now, machine: engine_clock::now(), monotonic: Instant::now() };
         let last_pass_at = self.progress().entry(lease.id).or_default().counted_at.replace(this_pass);
         let copy = self.count_file.found(lease.id);
         // The copy of the counts has only open leases, so a closed lease that is in it was closed while no daemon ran.
@@ -78,28 +77,29 @@ impl Reconciler {
             now.downtime = downtime::count_absence(now, observed, needs_router, timeouts);
         }
         let last_pass = last_pass_at.unwrap_or(this_pass);
-        let passed_seconds = now.host_now.saturating_sub(last_pass.unix_seconds);
+        let passed = now.host_now.saturating_duration_since(last_pass.host);
         // When a devnet's clock is moved, the machine has not slept, and the time is billed.
-        let machine_seconds = this_pass.machine_seconds.saturating_sub(last_pass.machine_seconds);
-        let slept_seconds = downtime::slept_seconds(machine_seconds, last_pass.monotonic.elapsed().as_secs());
-        if slept_seconds > 0 {
-            now.downtime = downtime::count_sleep(now, slept_seconds);
+        let passed_on_machine = this_pass.machine.saturating_duration_since(last_pass.machine);
+        let asleep = downtime::time_asleep(passed_on_machine, last_pass.monotonic.elapsed());
+        if !asleep.is_zero() {
+            now.downtime = downtime::count_sleep(now, asleep);
             self.progress().entry(lease.id).or_default().woke_at = Some(this_pass.monotonic);
         }
-        if last_pass_at.is_none() || slept_seconds > 0 {
+        if last_pass_at.is_none() || !asleep.is_zero() {
             self.progress().entry(lease.id).or_default().watched_since = Some(now.host_now);
         }
-        let seconds = passed_seconds.saturating_sub(slept_seconds);
+        let awake = passed.saturating_sub(asleep);
         let ending_pause = self.progress().entry(lease.id).or_default().ending_pause;
         now.downtime = match ending_pause {
-            Some(pause) => pause.count(now, seconds, timeouts),
-            None => downtime::count(now, seconds, timeouts),
+            Some(pause) => pause.count(now, awake, timeouts),
+            None => downtime::count(now, awake, timeouts),
         };
         self.progress().entry(lease.id).or_default().ending_pause.take_if(|pause| pause.has_ended(now));
 
         let stored = lease.downtime;
         let has_changed = stored != Downtime { counted_at: stored.counted_at, ..now.downtime };
-        if has_changed || now.host_now.abs_diff(stored.counted_at) >= STORE_INTERVAL_SECONDS {
+        let stored_at = stored.counted_at().unwrap_or(Timestamp::EPOCH);
+        if has_changed || now.host_now.abs_diff(stored_at) >= STORE_INTERVAL {
             self.node.market().change_lease(lease.id, |lease| lease.downtime = now.downtime);
         }
     }
@@ -114,7 +114,7 @@ impl Reconciler {
         // A light node sends no refunds. Its gateway pauses its leases while it is absent, so a refund could give back
         // the same time again.
         if rules.has_refunds && !self.node.is_light_node() {
-            self.gather_downtime(lease, now, rules.holdback_seconds);
+            self.gather_downtime(lease, now, rules.holdback);
             let watched_since = self.progress().get(&lease.id).and_then(|progress| progress.watched_since);
             now.downtime = refund::plan(now, watched_since.unwrap_or(now.host_now), self.timeouts());
         } else if now.state == LeaseState::Closed {
@@ -126,13 +126,13 @@ impl Reconciler {
     }
 
     /// Lets the debt of announced maintenance wait, or makes it due, in `now` and in the market state.
-    fn gather_downtime(&self, lease: &Lease, now: &mut LeaseSnapshot, holdback_seconds: u64) {
+    fn gather_downtime(&self, lease: &Lease, now: &mut LeaseSnapshot, holdback: Duration) {
         let Some(facts) = &lease.facts else { return };
-        let seconds = now.downtime.owed_seconds + now.downtime.gathered_seconds;
+        let debt = now.downtime.owed() + now.downtime.gathered;
         let terms = GatheringTerms {
             is_maintenance: self.node.view().is_in_maintenance(now.host_now),
-            is_below_gas: self.node.is_below_gas_of_pause(&facts.words, seconds),
-            holdback_seconds,
+            is_below_gas: self.node.is_below_gas_of_pause(&facts.words, debt),
+            holdback,
         };
         let downtime = gather(now, terms, self.timeouts());
         if downtime != now.downtime {
@@ -152,8 +152,8 @@ impl Reconciler {
     pub(super) fn note_ready(&self, lease: &Lease, facts: &LeaseFacts, now: &LeaseSnapshot) {
         // An earlier release did not remember it, and lost records cannot. Such a lease must not be given up for a
         // fault of the machine.
-        let may_have_worked = now.has_run || (now.start > 0 && now.records_since > now.start);
-        if lease.downtime.counted_at == 0 && may_have_worked {
+        let may_have_worked = now.has_run || (now.start > Timestamp::EPOCH && now.records_since > now.start);
+        if lease.downtime.counted_at().is_none() && may_have_worked {
             self.node
                 .market()
                 .change_lease(lease.id, |lease| lease.working_manifest = Some(facts.manifest_hash));
@@ -187,10 +187,10 @@ impl Reconciler {
         // A cluster has other machines for new leases.
         let is_cluster = self.node.view().machines.is_some();
         self.node.faults.set(Subject::Workloads, breakage.filter(|_| !is_cluster));
-        let owed_seconds: u64 = leases.iter().map(|lease| lease.downtime.unrefunded_seconds()).sum();
-        metrics::gauge!("iono_host_owed_seconds").set(owed_seconds as f64);
-        let gathered_seconds: u64 = leases.iter().map(|lease| lease.downtime.gathered_seconds).sum();
-        metrics::gauge!("iono_host_gathered_seconds").set(gathered_seconds as f64);
+        let owed: Duration = leases.iter().map(|lease| lease.downtime.unrefunded()).sum();
+        metrics::gauge!("iono_host_owed_seconds").set(owed.as_secs_f64());
+        let gathered: Duration = leases.iter().map(|lease| lease.downtime.gathered).sum();
+        metrics::gauge!("iono_host_gathered_seconds").set(gathered.as_secs_f64());
     }
 
     /// Sends the change that the lease's billing needs in a task, unless one is under way.
@@ -206,8 +206,10 @@ impl Reconciler {
             }
             // The debt can be longer than what was counted, and one pause may not cover it. A later pass computes the
             // rest from the count alone, so the count gets the whole debt first.
-            let owed_seconds = billing::debt_seconds(now, self.timeouts()).max(now.downtime.owed_seconds);
-            self.node.market().change_lease(lease.id, |lease| lease.downtime.owed_seconds = owed_seconds);
+            let owed = billing::debt(now, self.timeouts()).max(now.downtime.owed());
+            self.node
+                .market()
+                .change_lease(lease.id, |lease| lease.downtime = lease.downtime.with_owed(owed));
         }
         // A pause for past downtime has to be followed by a resume at once. If the hot key's gas sufficed for the pause
         // alone, a workload that runs would be free from then on. So that pause waits until the key can send again.
@@ -217,8 +219,7 @@ impl Reconciler {
         }
         if lease.sent_in.is_none() && self.progress().entry(lease.id).or_default().billing.try_begin() {
             if action == LeaseAction::Resume {
-                let pause =
-                    EndingPause { since: facts.words.stopped_at, unbilled_seconds: now.unbilled_seconds };
+                let pause = EndingPause { since: now.paused_since, unbilled: now.unbilled };
                 self.progress().entry(lease.id).or_default().ending_pause = Some(pause);
             }
             let change = Arc::clone(self).change_billing(lease.id, facts.clone(), action);
@@ -237,8 +238,8 @@ impl Reconciler {
         let LeaseSnapshot { chain_now, host_now, .. } = *now;
         match &lease.abuse.cut {
             Some(cut) if chain_now < now.end && now.downtime.refund.is_none() => {
-                let owed_seconds = now.downtime.owed_seconds;
-                let lease = CutLease { words: &facts.words, cut, owed_seconds, chain_now, host_now };
+                let owed = now.downtime.owed();
+                let lease = CutLease { words: &facts.words, cut, owed, chain_now, host_now };
                 lease.next_action(*self.close_rules.get()?)
             }
             _ => billing::next_action(now, self.timeouts()),
@@ -253,7 +254,7 @@ impl Reconciler {
         // pause would cover the sleep and as much time again before it. So the chain has to be read after waking.
         let woke_at = self.progress().get(&lease).and_then(|progress| progress.woke_at);
         let view = self.node.view();
-        let has_newest_block = view.caught_up && view.head.timestamp == now.chain_now;
+        let has_newest_block = view.caught_up && view.head.time() == now.chain_now;
         knows_limit && woke_at.is_none_or(|at| has_newest_block && view.last_contact > Some(at))
     }
 

@@ -9,8 +9,8 @@ use iono_primitives::{LeaseId, LeaseState};
 use crate::data_folder::DOWNTIME;
 use crate::market::lease::{Downtime, Lease};
 
-/// Counts by the number of their lease.
-type Counts = BTreeMap<u64, Downtime>;
+/// The count of each lease.
+type Counts = BTreeMap<LeaseId, Downtime>;
 
 pub(super) struct CountFile {
     path: PathBuf,
@@ -31,7 +31,7 @@ impl CountFile {
 
     /// The last count of the daemon before this one.
     pub(super) fn found(&self, lease: LeaseId) -> Option<Downtime> {
-        self.found.get(&lease.0).copied()
+        self.found.get(&lease).copied()
     }
 
     /// Writes the counts of these leases, if they have changed.
@@ -52,8 +52,9 @@ impl CountFile {
 
     fn counts_of(&self, leases: &[Lease]) -> Counts {
         let entry = |lease: &Lease| {
-            let count = if lease.downtime.counted_at == 0 { self.found(lease.id)? } else { lease.downtime };
-            Some((lease.id.0, count))
+            let count =
+                if lease.downtime.counted_at().is_none() { self.found(lease.id)? } else { lease.downtime };
+            Some((lease.id, count))
         };
         leases.iter().filter(|lease| lease.state() != LeaseState::Closed).filter_map(entry).collect()
     }

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use futures::StreamExt as _;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{ObservedLease, RuntimeError};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -39,8 +39,8 @@ use crate::spans;
 use count_file::CountFile;
 use progress::Progress;
 
-/// Precision of `last_running` in seconds, to avoid a write on every pass.
-const RUNNING_PRECISION: u64 = 10;
+/// Precision of `last_running`, to avoid a write on every pass.
+const RUNNING_PRECISION: Duration = Duration::from_secs(10);
 /// Longest time for which an idle host does not ask its engine. It would bid on if the engine failed meanwhile.
 const MAX_IDLE_PAUSE: Duration = Duration::from_secs(5);
 /// Time for which a pass waits for the chain before it looks after the workloads without it.
@@ -137,7 +137,7 @@ impl Reconciler {
         if self.is_reservation_check_due() {
             reservations::check(&self.node).await;
         }
-        expiry_metrics::report(&self.open_leases(), self.node.view().head.timestamp);
+        expiry_metrics::report(&self.open_leases(), self.node.view().head.time());
         // Confirmations do not wait for the engine.
         for lease in self.open_leases() {
             if lease.state() == LeaseState::Pending {
@@ -267,12 +267,16 @@ impl Reconciler {
     }
 
     fn note_running(&self, all: &[ObservedLease]) {
-        let now = unix_now();
+        let now = Timestamp::now();
         let mut market = self.node.market();
         for observed in all.iter().filter(|observed| is_running(observed)) {
-            let old = market.leases().get(&observed.lease).map(|lease| lease.last_running);
-            if old.is_some_and(|old| now.saturating_sub(old) >= RUNNING_PRECISION) {
-                market.change_lease(observed.lease, |lease| lease.last_running = now);
+            let is_outdated = |lease: &Lease| {
+                lease
+                    .last_running()
+                    .is_none_or(|noted_at| now.saturating_duration_since(noted_at) >= RUNNING_PRECISION)
+            };
+            if market.leases().get(&observed.lease).is_some_and(is_outdated) {
+                market.change_lease(observed.lease, |lease| lease.note_running(now));
             }
         }
         let kept: Vec<u64> = market.leases().values().filter_map(|lease| Some(lease.kept?.mib)).collect();

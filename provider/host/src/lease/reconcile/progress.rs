@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use iono_primitives::LeaseId;
 use iono_tasks::{Backoff, Retries};
+use iono_time::Timestamp;
 
 use crate::lease::downtime::EndingPause;
 
@@ -25,8 +26,8 @@ pub(super) struct Progress {
     pub(super) ending_pause: Option<EndingPause>,
     /// When this process last counted the lease's downtime.
     pub(super) counted_at: Option<PassTime>,
-    /// Since when this process has counted the lease's downtime without a break, in unix seconds.
-    pub(super) watched_since: Option<u64>,
+    /// Since when this process has counted the lease's downtime without a break.
+    pub(super) watched_since: Option<Timestamp>,
     /// When this process last found that the machine had been suspended.
     pub(super) woke_at: Option<Instant>,
     /// The error with which the workload fails, if it has run here before and nothing of it runs now.
@@ -44,9 +45,10 @@ pub(super) struct Progress {
 /// The moment of a pass by three clocks.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PassTime {
-    pub(super) unix_seconds: u64,
-    /// The Unix time without the offset of a devnet's clock.
-    pub(super) machine_seconds: u64,
+    /// This program's clock.
+    pub(super) host: Timestamp,
+    /// The time without the offset of a devnet's clock.
+    pub(super) machine: Timestamp,
     /// The monotonic clock, which on Linux stands still while the machine is suspended.
     pub(super) monotonic: Instant,
 }

@@ -7,7 +7,7 @@ use iono_lease_api::SaltedManifest;
 use iono_manifest::{Service, VolumeKind};
 use iono_primitives::LeaseId;
 use iono_runtime::{EventKind, RuntimeError};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tracing::Instrument as _;
 
 use super::Reconciler;
@@ -44,7 +44,8 @@ impl Reconciler {
         }
         for lease in &leases {
             if lease.facts.as_ref().is_some_and(|facts| note.has_run_since(lease.id, &facts.words)) {
-                self.note_restore(lease, note.time).instrument(spans::lease(lease.id)).await;
+                let backup_at = Timestamp::from_secs(note.time);
+                self.note_restore(lease, backup_at).instrument(spans::lease(lease.id)).await;
             }
         }
         self.save().await;
@@ -69,7 +70,7 @@ impl Reconciler {
             if note.has_run_since(lease) {
                 self.note_restore(lease, note.time).instrument(spans::lease(lease.id)).await;
             }
-            self.node.market().change_lease(lease.id, |lease| lease.served_at = 0);
+            self.node.market().change_lease(lease.id, |lease| lease.served_at = Timestamp::EPOCH);
         }
         // The next note replaces the evidence, so the result is stored first.
         self.save().await;
@@ -112,22 +113,23 @@ impl Reconciler {
         has_note.then(|| ServiceNoteFile::of(&config, self.node.host_id.provider))
     }
 
-    /// The later of this machine's time and the chain's, in unix seconds.
-    fn now(&self) -> u64 {
-        unix_now().max(self.node.view().head.timestamp)
+    /// The later of this machine's time and the chain's.
+    fn now(&self) -> Timestamp {
+        Timestamp::now().max(self.node.view().head.time())
     }
 
     /// Records that a lease's volumes were restored from a backup. This asks nothing of the engine, which may not be up
     /// yet on a machine that was just restored.
-    async fn note_restore(&self, lease: &Lease, backup_at: u64) {
+    async fn note_restore(&self, lease: &Lease, backup_at: Timestamp) {
         let Some(facts) = &lease.facts else { return };
         let now = self.now();
         self.node.market().change_lease(lease.id, |lease| {
             lease.records_since = now;
             lease.restore = Some(VolumeRestore { backup_at, noticed_at: now, may_lack_manifest: true });
             // The other note need not show the same restore again.
-            lease.served_at = 0;
+            lease.served_at = Timestamp::EPOCH;
         });
+        let backup_at = backup_at.as_secs();
         tracing::warn!(lease = %lease.id, backup_at, "the lease has run since the backup that was restored");
         if persistent_mib(facts) > 0 {
             let text =

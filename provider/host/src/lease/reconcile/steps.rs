@@ -8,7 +8,7 @@ use std::time::Duration;
 use iono_lease_api::SaltedManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{ObservedLease, RuntimeError};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tracing::Instrument as _;
 
 use super::Reconciler;
@@ -19,6 +19,7 @@ use crate::lease::next::{LeaseSnapshot, ManifestState, Step, next};
 use crate::lease::snapshot::{ObservedLeases, snapshot};
 use crate::lease::{billing, ending, failures, stopping};
 use crate::market::lease::{Lease, LeaseFacts};
+use crate::market::lease_times::LeaseTimes as _;
 use crate::transactor::LeaseAction;
 
 impl Reconciler {
@@ -38,9 +39,9 @@ impl Reconciler {
             Some(_) => usable_manifest(&self.node, lease.id).await,
             None => Err(RuntimeError::Unreachable("it was not asked".to_owned())),
         };
-        let fault_delay_seconds = self.close_rules.get().map_or(0, |rules| rules.fault_delay_seconds);
+        let fault_delay = self.close_rules.get().map_or(Duration::ZERO, |rules| rules.fault_delay);
         let stored = manifest.as_ref().map(Option::as_deref);
-        let mut now = snapshot(&self.node, lease, &facts, stored, observed, fault_delay_seconds);
+        let mut now = snapshot(&self.node, lease, &facts, stored, observed, fault_delay);
         let manifest = manifest.ok().flatten();
         let is_first_pass = self.progress().get(&lease.id).is_none_or(|progress| !progress.was_routed);
         let seen = observed.and_then(|observed| observed.get(&lease.id));
@@ -55,7 +56,7 @@ impl Reconciler {
         if chain_reachable {
             self.plan_refund(lease, &mut now);
             self.start_billing(lease, &facts, &now);
-        } else if step != Step::Apply || unix_now() >= facts.words.end {
+        } else if step != Step::Apply || Timestamp::now() >= facts.words.end() {
             step = Step::Idle;
         }
         // After a restart, replicas that run are reached even if the start of the others takes long or fails.
@@ -189,7 +190,7 @@ impl Reconciler {
                 self.node.market().change_lease(lease, |lease| {
                     lease.failure = None;
                     lease.removed = false;
-                    lease.last_running = unix_now();
+                    lease.note_running(Timestamp::now());
                 });
             }
             Err(StepError::Replaced | StepError::Ending) => {}

@@ -1,5 +1,7 @@
 //! Reads of leases and of the rights to them.
 
+use std::time::Duration;
+
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::{DynProvider, Provider as _};
 use alloy::rpc::types::Filter;
@@ -16,12 +18,12 @@ use crate::market::lease::LeaseFacts;
 /// When `LeaseBook` lets a lease end without a penalty for its provider.
 #[derive(Debug, Clone, Copy)]
 pub struct CloseRules {
-    /// Seconds after a lease's start before which the provider cannot close it without a penalty.
-    pub fault_delay_seconds: u64,
+    /// The time after a lease's start before which the provider cannot close it without a penalty.
+    pub fault_delay: Duration,
     /// The longest pause, in seconds, after which a lease still ends without a penalty.
     pub max_pause_seconds: u64,
-    /// Seconds by which settlements stay behind the present.
-    pub holdback_seconds: u64,
+    /// How far settlements stay behind the present.
+    pub holdback: Duration,
     /// Whether downtime can be refunded without a pause, and so after the end. Markets up to 0.3.0 lack that.
     pub has_refunds: bool,
 }
@@ -46,18 +48,19 @@ impl ChainReader {
     pub async fn close_rules(&self) -> Result<CloseRules, ReadError> {
         let wiring = self.leases().wiring().block(self.block_id()).call().await?;
         let max_pause_seconds = wiring.maxPause.to();
-        let holdback_seconds = wiring.holdback.to();
+        let holdback = Duration::from_secs(wiring.holdback.to());
         // Markets of the first release have neither an arbiter nor this delay.
         let fault_delay_seconds = match self.address_book.arbiter {
             Some(_) => self.leases().faultDelay().block(self.block_id()).call().await?.saturating_to(),
             None => 0,
         };
+        let fault_delay = Duration::from_secs(fault_delay_seconds);
         let has_refunds = match self.leases().refundedUntil(U256::ZERO).block(self.block_id()).call().await {
             Ok(_) => true,
             Err(error) if iono_bindings::revert_from_call(&error).is_some() => false,
             Err(error) => return Err(error.into()),
         };
-        Ok(CloseRules { fault_delay_seconds, max_pause_seconds, holdback_seconds, has_refunds })
+        Ok(CloseRules { fault_delay, max_pause_seconds, holdback, has_refunds })
     }
 
     /// A lease's packed words; their state is `None` when the lease does not exist.

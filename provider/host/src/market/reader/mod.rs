@@ -24,6 +24,7 @@ use alloy::transports::TransportError;
 use iono_bindings::AddressBook;
 use iono_chain::{BlockScale, LogReader, Rpc};
 use iono_primitives::LeaseId;
+use iono_time::Timestamp;
 use tokio::sync::OnceCell;
 
 /// The chain could not be read, or its answer was invalid.
@@ -58,6 +59,14 @@ pub struct Head {
     pub number: u64,
     /// The block's timestamp in unix seconds.
     pub timestamp: u64,
+}
+
+impl Head {
+    /// The block's time, which is the present by the chain's clock.
+    #[must_use]
+    pub fn time(&self) -> Timestamp {
+        Timestamp::from_secs(self.timestamp)
+    }
 }
 
 /// Reads the contracts of one deployment.

@@ -1,8 +1,10 @@
 //! Tables of the gas in bids and quotes.
 
 use iono_primitives::LeaseState;
+use iono_time::DAY;
 
 use super::*;
+use crate::test_times::at;
 
 /// The price of a token that is worth a dollar.
 const DOLLAR: u128 = 100_000_000;
@@ -64,7 +66,7 @@ fn updates_and_extensions_pay_the_gas_once() {
         ("the rest is not forgotten after the ordered time", 6, 11, "0.036", "0.054", true),
         ("all is paid", 11, 20, "0.036", "0.036", true),
     ] {
-        let quoted = charge.quote(&lease(paid_hours, rate), hourly(price), START + age_hours * 3_600);
+        let quoted = charge.quote(&lease(paid_hours, rate), hourly(price), at(START + age_hours * 3_600));
         assert_eq!(quoted, hourly(expected), "{case}");
         if is_accepted {
             rate = quoted;
@@ -76,9 +78,9 @@ fn updates_and_extensions_pay_the_gas_once() {
 fn gas_that_was_paid_before_an_update_stays_paid() {
     let mut charge = charge(120, "0.018", 0).unwrap();
     let stopped_at = START + 7_200;
-    let rate = charge.quote(&lease(20, hourly("0.198")), hourly("0.018"), stopped_at);
+    let rate = charge.quote(&lease(20, hourly("0.198")), hourly("0.018"), at(stopped_at));
     let closed = LeaseWords { reason: CloseReason::TenantClosed.code(), stopped_at, ..lease(20, rate) };
-    assert_eq!(charge.unpaid(&closed, DOLLAR, stopped_at), Dollars::default());
+    assert_eq!(charge.unpaid(&closed, DOLLAR, at(stopped_at)), Dollars::default());
 }
 
 #[test]
@@ -95,7 +97,7 @@ fn gas_that_a_tenant_has_left_unpaid_counts_for_a_day() {
         let stopped_at = START + seconds_run;
         let state = LeaseState::Closed.code();
         let closed = LeaseWords { state, reason: reason.code(), stopped_at, ..lease(2, hourly("0.198")) };
-        assert_eq!(charge.unpaid(&closed, DOLLAR, stopped_at + seconds_ago), dollars(expected), "{case}");
+        assert_eq!(charge.unpaid(&closed, DOLLAR, at(stopped_at + seconds_ago)), dollars(expected), "{case}");
     }
 }
 
@@ -114,7 +116,7 @@ fn accepting_costs_a_quarter_more_gas_if_the_order_pays_for_it() {
     for (case, rate, unpaid) in [("accepted", "0.243", "0.45"), ("a bid was sent before", "0.198", "0.36")] {
         let reason = CloseReason::TenantClosed.code();
         let closed = LeaseWords { reason, stopped_at: START, ..lease(2, hourly(rate)) };
-        assert_eq!(charge.unpaid(&closed, DOLLAR, START), dollars(unpaid), "{case}");
+        assert_eq!(charge.unpaid(&closed, DOLLAR, at(START)), dollars(unpaid), "{case}");
     }
-    assert_eq!(charge.quote(&lease(2, hourly("0.243")), hourly("0.036"), START), hourly("0.261"));
+    assert_eq!(charge.quote(&lease(2, hourly("0.243")), hourly("0.036"), at(START)), hourly("0.261"));
 }

@@ -3,6 +3,7 @@
 use iono_time::{DAY, MINUTE};
 
 use super::*;
+use crate::test_times::secs;
 
 /// The price of a token that is worth a dollar.
 const DOLLAR: u128 = 100_000_000;
@@ -17,7 +18,7 @@ fn lease(hourly: &str, fizz_share: u16) -> LeaseWords {
 
 fn verdict(lease: &LeaseWords, seconds: u64, now: &str, charged: Option<&str>) -> &'static str {
     let gas = LeaseGas { now: dollars(now), charged: charged.map(dollars) };
-    match check(lease, seconds, DOLLAR, gas) {
+    match check(lease, secs(seconds), DOLLAR, gas) {
         Ok(()) => "renew",
         Err(Unprofitable::ShortPeriod { .. }) => "short",
         Err(Unprofitable::DearGas { .. }) => "dear",

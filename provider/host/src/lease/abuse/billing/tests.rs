@@ -1,12 +1,15 @@
+use iono_time::DAY;
+
 use super::*;
+use crate::test_times::{at, secs};
 
 const START: u64 = 1_000;
 const DURATION: u32 = 9_000_000;
 const RULES: CloseRules = CloseRules {
-    fault_delay_seconds: 300,
+    fault_delay: Duration::from_mins(5),
     max_pause_seconds: 7 * DAY,
     has_refunds: true,
-    holdback_seconds: 10_800,
+    holdback: Duration::from_hours(3),
 };
 const CLOSE: Option<LeaseAction> = Some(LeaseAction::Close { reason: CloseReason::PolicyViolation });
 const RESUME: Option<LeaseAction> = Some(LeaseAction::Resume);
@@ -29,12 +32,13 @@ fn paused(stopped_at: u64) -> LeaseWords {
 }
 
 fn pause(since: u64) -> Option<LeaseAction> {
-    Some(LeaseAction::Pause { since })
+    Some(LeaseAction::Pause { since: at(since) })
 }
 
 fn action(words: LeaseWords, cut_at: u64, ends_lease: bool, now: u64) -> Option<LeaseAction> {
     let cut = Cut { since: cut_at, reason: String::new(), ends_lease };
-    CutLease { words: &words, cut: &cut, owed_seconds: 0, chain_now: now, host_now: now }.next_action(RULES)
+    CutLease { words: &words, cut: &cut, owed: Duration::ZERO, chain_now: at(now), host_now: at(now) }
+        .next_action(RULES)
 }
 
 #[test]
@@ -59,8 +63,13 @@ fn a_cut_pauses_the_bill_but_for_the_unit_that_saves_the_stake() {
 fn the_pause_covers_earlier_downtime_by_the_chains_clock() {
     let cut = Cut { since: 70_000, reason: String::new(), ends_lease: false };
     for (owed_seconds, since) in [(0, 4_990), (45, 4_955)] {
-        let lease =
-            CutLease { words: &active(), cut: &cut, owed_seconds, chain_now: 5_000, host_now: 70_010 };
+        let lease = CutLease {
+            words: &active(),
+            cut: &cut,
+            owed: secs(owed_seconds),
+            chain_now: at(5_000),
+            host_now: at(70_010),
+        };
         assert_eq!(lease.next_action(RULES), pause(since));
     }
 }
