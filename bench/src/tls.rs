@@ -115,7 +115,7 @@ fn serve_plain_http(service: Arc<dyn LeaseService>) -> Result<String> {
     let router = axum::Router::new()
         .route("/v1/leases/{lease}/status", axum::routing::get(status))
         .with_state(service);
-    tokio::spawn(axum_server::from_tcp(listener)?.serve(router.into_make_service()));
+    tokio::spawn(axum::serve(tokio::net::TcpListener::from_std(listener)?, router).into_future());
     Ok(address.to_string())
 }
 

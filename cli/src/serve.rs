@@ -47,7 +47,7 @@ pub(crate) async fn rest(context: &Context, args: &Serve) -> Result<Report> {
     }
     let serving = async {
         tokio::select! {
-            served = server.serve() => served,
+            () = server.serve() => Ok(()),
             () = until_stdin_is_closed(), if args.attached => Ok(()),
         }
     };

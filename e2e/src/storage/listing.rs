@@ -1,32 +1,34 @@
 //! All that a holder needs of its provider: an entry in the registry, and a public answer that names the holder. A real
 //! provider's daemon would also follow the chain and watch a container engine, which a test of vaults only pays for.
 
-use std::net::TcpListener;
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::Result;
 use axum::routing::get;
 use axum::{Json, Router};
-use axum_server::tls_rustls::RustlsConfig;
+use iono_http::{Connection, ConnectionLimits, Protocol, Server};
 use iono_identity::{ServerIdentity, server_config};
 use iono_lease_api::{Capacity, Hosting, ProviderInfo};
 use iono_primitives::ProviderId;
 use iono_testkit::{Devnet, ProviderSetup};
+use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A registered provider that names a holder and runs no leases. It answers until it is dropped.
 pub(crate) struct Listing {
     pub(super) provider: ProviderId,
-    server: JoinHandle<std::io::Result<()>>,
+    server: JoinHandle<()>,
 }
 
 impl Listing {
     /// Registers a provider with an owner of its own, which names the holder at this `KEY@HOST:PORT`.
     pub(super) async fn start(devnet: &Devnet, holder: &str) -> Result<Self> {
         let identity = ServerIdentity::from_ed25519(&rand::random())?;
-        let listener = TcpListener::bind("127.0.0.1:0")?;
-        listener.set_nonblocking(true)?;
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
         let setup = ProviderSetup {
             pin: identity.pin().0,
             endpoint: listener.local_addr()?.to_string(),
@@ -37,9 +39,14 @@ impl Listing {
 
         let info = public_info(devnet, provider, holder);
         let routes = Router::new().route("/v1/provider", get(async move || Json(info)));
-        let tls = RustlsConfig::from_config(Arc::new(server_config(&identity)?));
-        let server = axum_server::from_tcp_rustls(listener, tls)?.serve(routes.into_make_service());
-        Ok(Self { provider, server: tokio::spawn(server) })
+        let tls = Arc::new(server_config(&identity)?);
+        let serve = move |connection: Connection| {
+            let handshake = connection.accept_tls(Arc::clone(&tls), HANDSHAKE_TIMEOUT);
+            let routes = routes.clone();
+            async move { handshake.await?.serve(routes, Protocol::Unlimited).await }
+        };
+        let mut server = Server::new(listener, ConnectionLimits::NONE);
+        Ok(Self { provider, server: tokio::spawn(async move { server.serve_with(serve).await }) })
     }
 }
 

@@ -4,6 +4,7 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -17,7 +18,7 @@ use iono_host::gpu_check::trial::{self as gpu_trial, GpuTrial};
 use iono_host::node::HostNode;
 use iono_host::program::checks::{CheckResult, passed};
 use iono_host::ready_images;
-use iono_http::ErrorResponse;
+use iono_http::{ErrorResponse, Protocol, Server};
 use iono_identity::ServerIdentity;
 use iono_lease_api::Notice;
 use iono_primitives::LeaseState;
@@ -83,10 +84,11 @@ pub async fn serve(control: Control, token: CancellationToken) -> std::io::Resul
         .route("/trial", post(run_trial))
         .route("/gpu-trial", post(run_gpu_trial))
         .with_state(control);
-    let served =
-        axum::serve(listener, app).with_graceful_shutdown(async move { token.cancelled().await }).await;
+    let mut server = Server::on_unix_socket(listener);
+    token.run_until_cancelled(server.serve(app, Protocol::Unlimited)).await;
+    server.drain(Duration::MAX).await;
     let _ = std::fs::remove_file(&path);
-    served
+    Ok(())
 }
 
 async fn status(State(control): State<Control>) -> Json<Value> {

@@ -39,7 +39,7 @@ pub(crate) async fn check(
     if let Ok(listener) = tokio::net::TcpListener::bind(listen).await {
         let routes =
             Router::new().route("/v1/status", get(async move || Json(json!({ "operator": number }))));
-        server.spawn(axum::serve(listener, routes).into_future());
+        server.spawn(iono_http::serve_unlimited(listener, routes));
     }
     let peers = Peers::with_addresses(TIMEOUT, config.allows_private(rpc.provider()).await)?;
     let announced = Announced { number, endpoint };

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::Router;
 use futures::future::BoxFuture;
-use tokio::io::BufReader;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
@@ -21,6 +21,13 @@ use crate::protocol::Protocol;
 /// KiB, and gives it 64 KiB at a time.
 const BULK_READ_BYTES: usize = 128 << 10;
 const BULK_WRITE_BYTES: usize = 256 << 10;
+/// Size of the read buffer of other connections. A read that is as large as the buffer goes straight to the socket, and
+/// Tokio allows no empty buffer.
+const UNBUFFERED_READ_BYTES: usize = 1;
+/// How long a connection stays open after a failed handshake, so that the client can read the alert.
+const LINGER_TIMEOUT: Duration = Duration::from_secs(1);
+/// Maximum number of bytes that are read and dropped after a failed handshake.
+const MAX_DISCARDED_BYTES: u64 = 64 << 10;
 
 /// A TCP connection from which nothing was read yet.
 pub struct Connection {
@@ -49,8 +56,28 @@ impl Connection {
     /// # Errors
     /// When the handshake fails, or takes longer than `timeout`.
     pub async fn accept_tls(self, config: Arc<ServerConfig>, timeout: Duration) -> io::Result<TlsConnection> {
-        // A read that is as large as the buffer goes straight to the socket. Tokio allows no empty buffer.
-        self.handshake(config, timeout, 1).await
+        self.handshake(config, timeout, UNBUFFERED_READ_BYTES).await
+    }
+
+    /// Performs the server's part of a TLS handshake. If that fails, the connection stays open for a moment, so that the
+    /// client can read the alert with the reason.
+    ///
+    /// # Errors
+    /// When the handshake fails, or takes longer than `timeout`.
+    pub async fn accept_tls_or_linger(
+        self,
+        config: Arc<ServerConfig>,
+        timeout: Duration,
+    ) -> io::Result<TlsConnection> {
+        let socket = BufReader::with_capacity(UNBUFFERED_READ_BYTES, self.stream);
+        let handshake = TlsAcceptor::from(config).accept(socket).into_fallible();
+        match tokio::time::timeout(timeout, handshake).await? {
+            Ok(stream) => Ok(TlsConnection { stream, draining: self.draining }),
+            Err((error, socket)) => {
+                _ = tokio::time::timeout(LINGER_TIMEOUT, linger(socket.into_inner())).await;
+                Err(error)
+            }
+        }
     }
 
     /// Performs the server's part of a TLS handshake, for a connection that carries bodies of megabytes. Larger buffers
@@ -90,8 +117,26 @@ impl TlsConnection {
         session.peer_certificates()?.first()
     }
 
+    /// Waits until the client has sent something or has left. [`Protocol::Http1Or2`] has no timeout before that, since
+    /// the first bytes decide on the version.
+    ///
+    /// # Errors
+    /// When the connection fails, or stays silent for longer than `timeout`.
+    pub async fn wait_for_first_bytes(&mut self, timeout: Duration) -> io::Result<()> {
+        tokio::time::timeout(timeout, self.stream.fill_buf()).await??;
+        Ok(())
+    }
+
     /// Answers requests until the client leaves or the server is drained.
     pub fn serve(self, router: Router, protocol: Protocol) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(protocol.serve(Box::new(self.stream), router, self.draining))
     }
+}
+
+/// Reads until the client closes. Closing with unread data would reset the connection, and the client could lose what
+/// was sent last.
+async fn linger(mut socket: TcpStream) -> io::Result<()> {
+    socket.shutdown().await?;
+    tokio::io::copy(&mut socket.take(MAX_DISCARDED_BYTES), &mut tokio::io::sink()).await?;
+    Ok(())
 }

@@ -17,10 +17,12 @@ use tokio_util::sync::CancellationToken;
 pub enum Protocol {
     /// HTTP/1.1, with upgrades such as WebSocket and `CONNECT`.
     Http1(Http1),
-    /// HTTP/1.1, or HTTP/2 with hyper's defaults if the client begins with its preface.
-    Http1Or2(Http1),
+    /// HTTP/1.1, or HTTP/2 if the client begins with its preface. Without limits, HTTP/2 has hyper's defaults.
+    Http1Or2(Http1, Option<Http2Limits>),
     /// HTTP/2 alone.
     Http2(Http2),
+    /// HTTP/1.1 or HTTP/2 without any timeout, both with WebSocket. It is for trusted clients.
+    Unlimited,
 }
 
 /// The settings of HTTP/1.1.
@@ -43,6 +45,19 @@ pub struct Http2 {
     pub ping_interval: Duration,
 }
 
+/// The limits of HTTP/2 on a server that strangers reach.
+#[derive(Debug, Clone, Copy)]
+pub struct Http2Limits {
+    /// The largest number of requests that a connection has in progress.
+    pub max_concurrent_streams: u32,
+    /// The largest size of a request's headers.
+    pub max_header_bytes: u32,
+    /// The time between the pings that detect a lost client.
+    pub ping_interval: Duration,
+    /// The time in which a client must answer a ping.
+    pub ping_timeout: Duration,
+}
+
 /// A connection with or without TLS. Both have one type here, so that hyper is compiled only once.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -63,8 +78,17 @@ impl Protocol {
                 let connection = settings.builder().serve_connection(stream, service).with_upgrades();
                 drive(connection, |connection| connection.graceful_shutdown(), &draining).await
             }
-            Self::Http1Or2(settings) => {
-                let builder = settings.builder_with_http2();
+            Self::Http1Or2(settings, limits) => {
+                let mut builder = settings.builder_with_http2();
+                if let Some(limits) = limits {
+                    limits.apply(&mut builder);
+                }
+                let connection = builder.serve_connection_with_upgrades(stream, service).into_owned();
+                drive(connection, |connection| connection.graceful_shutdown(), &draining).await
+            }
+            Self::Unlimited => {
+                let mut builder = auto::Builder::new(TokioExecutor::new());
+                builder.http2().enable_connect_protocol();
                 let connection = builder.serve_connection_with_upgrades(stream, service).into_owned();
                 drive(connection, |connection| connection.graceful_shutdown(), &draining).await
             }
@@ -124,5 +148,17 @@ impl Http2 {
             .initial_connection_window_size(self.connection_window_bytes)
             .keep_alive_interval(self.ping_interval);
         builder
+    }
+}
+
+impl Http2Limits {
+    fn apply(self, builder: &mut auto::Builder<TokioExecutor>) {
+        builder
+            .http2()
+            .timer(TokioTimer::new())
+            .keep_alive_interval(self.ping_interval)
+            .keep_alive_timeout(self.ping_timeout)
+            .max_concurrent_streams(self.max_concurrent_streams)
+            .max_header_list_size(self.max_header_bytes);
     }
 }

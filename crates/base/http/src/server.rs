@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use axum::Router;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, UnixListener};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -20,8 +20,8 @@ mod tests;
 /// It accepts for as long as the future of [`Server::serve`] or [`Server::serve_with`] runs. After that, dropping the
 /// server ends all connections at once, [`Server::drain`] lets their requests finish, and [`Server::detach`] leaves
 /// them open.
-pub struct Server {
-    listener: TcpListener,
+pub struct Server<Listener = TcpListener> {
+    listener: Listener,
     admission: Admission,
     on_refusal: fn(),
     connections: JoinSet<()>,
@@ -32,13 +32,7 @@ impl Server {
     /// Prepares a server on a bound socket.
     #[must_use]
     pub fn new(listener: TcpListener, limits: ConnectionLimits) -> Self {
-        Self {
-            listener,
-            admission: Admission::new(limits),
-            on_refusal: || {},
-            connections: JoinSet::new(),
-            draining: CancellationToken::new(),
-        }
+        Self::with_listener(listener, limits)
     }
 
     /// Calls `count` for each connection that is closed because of a limit.
@@ -71,12 +65,40 @@ impl Server {
             _ = stream.set_nodelay(true);
             let serving = serve(Connection { stream, peer, draining: self.draining.clone() });
             self.connections.spawn(async move {
-                // The log leaves the address out, since some clients are visitors of a link or users of a VPN.
-                if let Err(error) = serving.await {
-                    tracing::debug!(%error, "a connection failed");
-                }
+                log_failure(serving.await);
                 drop(admitted);
             });
+        }
+    }
+}
+
+impl Server<UnixListener> {
+    /// Prepares a server on a Unix socket. It has no limits, since the socket's permissions decide who connects.
+    #[must_use]
+    pub fn on_unix_socket(listener: UnixListener) -> Self {
+        Self::with_listener(listener, ConnectionLimits::NONE)
+    }
+
+    /// Serves a router. It never returns.
+    pub async fn serve(&mut self, router: Router, protocol: Protocol) {
+        loop {
+            // This method of axum tries again after a failure.
+            let (stream, _) = axum::serve::Listener::accept(&mut self.listener).await;
+            self.forget_ended_connections();
+            let serving = protocol.serve(Box::new(stream), router.clone(), self.draining.clone());
+            self.connections.spawn(async move { log_failure(serving.await) });
+        }
+    }
+}
+
+impl<Listener> Server<Listener> {
+    fn with_listener(listener: Listener, limits: ConnectionLimits) -> Self {
+        Self {
+            listener,
+            admission: Admission::new(limits),
+            on_refusal: || {},
+            connections: JoinSet::new(),
+            draining: CancellationToken::new(),
         }
     }
 
@@ -96,5 +118,29 @@ impl Server {
 
     fn forget_ended_connections(&mut self) {
         while self.connections.try_join_next().is_some() {}
+    }
+}
+
+/// Serves a router without TLS, limits or timeouts, for clients that are trusted. It never returns. When the future is
+/// dropped, the socket and the idle connections are closed, and requests in progress finish in the background.
+pub async fn serve_unlimited(listener: TcpListener, router: Router) {
+    let mut server = DrainOnDrop(Server::new(listener, ConnectionLimits::NONE));
+    server.0.serve(router, Protocol::Unlimited).await;
+}
+
+/// Lets a server's requests in progress finish after it is dropped.
+struct DrainOnDrop(Server);
+
+impl Drop for DrainOnDrop {
+    fn drop(&mut self) {
+        self.0.draining.cancel();
+        self.0.connections.detach_all();
+    }
+}
+
+fn log_failure(served: io::Result<()>) {
+    // The log leaves the address out, since some clients are visitors of a link or users of a VPN.
+    if let Err(error) = served {
+        tracing::debug!(%error, "a connection failed");
     }
 }

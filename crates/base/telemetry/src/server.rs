@@ -42,11 +42,7 @@ pub async fn serve(
 
     shutdown.spawn_cancellable("telemetry", async move {
         tokio::select! {
-            served = axum::serve(listener, app) => {
-                if let Err(error) = served {
-                    tracing::error!(%error, "metrics and health are no longer served");
-                }
-            }
+            () = iono_http::serve_unlimited(listener, app) => {}
             () = drain_histograms() => {}
         }
     });

@@ -33,7 +33,7 @@ const MAX_BURST: NonZeroU32 = NonZeroU32::new(500).expect("not zero");
 /// The time in which the head of a request must arrive. An idle connection is closed after it too.
 pub(crate) const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 const PROTOCOL: Protocol =
-    Protocol::Http1Or2(Http1 { header_timeout: HEADER_TIMEOUT, max_buffer_bytes: None });
+    Protocol::Http1Or2(Http1 { header_timeout: HEADER_TIMEOUT, max_buffer_bytes: None }, None);
 /// Interval at which the rate limiter drops addresses without recent requests.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 

@@ -2,18 +2,18 @@
 
 use std::borrow::Cow;
 
-use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
+use iono_http::ErrorResponse;
 use iono_identity::Refusal;
 use serde::{Deserialize, Serialize};
 
 /// Body of all error responses. Also the last line of a failed stream, as `{"error": …}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ErrorBody {
     /// Stable name for programs.
-    #[cfg_attr(test, schema(value_type = String, example = "expired"))]
+    #[cfg_attr(test, schemars(extend("example" = "expired")))]
     pub code: Cow<'static, str>,
     /// What failed and why.
     pub message: String,
@@ -141,7 +141,7 @@ impl From<Refusal> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let mut response = (self.status, Json(self.body)).into_response();
+        let mut response = ErrorResponse::json(self.status, &self.body).into_response();
         if let Some(seconds) = self.retry_after {
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(seconds));
         }

@@ -25,8 +25,6 @@ use iono_primitives::{LeaseId, OrderId};
 use crate::guard::Shared;
 use crate::peer::Peer;
 use crate::request::{Id, json, read, upgrade};
-#[cfg(test)]
-use crate::schemas::{Failed, ManifestBody};
 use crate::types::*;
 use crate::{Action, ApiError, ndjson, query, shell_socket};
 
@@ -34,33 +32,21 @@ type SharedState = State<Arc<Shared>>;
 type Reply<T> = Result<T, ApiError>;
 
 /// What the provider offers. Public.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/provider", tag = "public",
-    responses((status = 200, description = "Offer, free capacity and prices", body = ProviderInfo), Failed)))]
 pub(crate) async fn provider(State(shared): SharedState) -> Reply<Json<ProviderInfo>> {
     shared.service.provider_info().await.map(Json)
 }
 
 /// What the provider has earned and spent in the last 30 days. Public.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/provider/earnings", tag = "public",
-    responses((status = 200, description = "Rent, gas and penalties by day", body = ProviderEarnings), Failed)))]
 pub(crate) async fn earnings(State(shared): SharedState) -> Reply<Json<ProviderEarnings>> {
     shared.service.earnings().await.map(Json)
 }
 
 /// What the provider decided about an order, and why. Public.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/orders/{order}/bid", tag = "public",
-    params(("order" = u64, Path)),
-    responses((status = 200, description = "The decision and every reason", body = BidAnswer), Failed)))]
 pub(crate) async fn bid(State(shared): SharedState, order: Id<OrderId>) -> Reply<Json<BidAnswer>> {
     shared.service.why_no_bid(order.0).await.map(Json)
 }
 
 /// Sends the manifest: its canonical bytes as the body, its salt in the header `ionosphere-salt`.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/manifest", tag = "lease",
-    params(("lease" = u64, Path), ("ionosphere-salt" = String, Header, description = "0x and 64 hex digits")),
-    request_body(content = inline(ManifestBody), content_type = "application/json"),
-    responses((status = 200, description = "Stored, and its services start", body = ManifestReceipt),
-        Failed)))]
 pub(crate) async fn put_manifest(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -85,11 +71,6 @@ pub(crate) async fn put_manifest(
 }
 
 /// Returns the manifest as it was sent.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/manifest", tag = "lease",
-    params(("lease" = u64, Path)),
-    responses((status = 200, description = "The same bytes, and their salt", body = inline(ManifestBody),
-        content_type = "application/json",
-        headers(("ionosphere-salt" = String, description = "0x and 64 hex digits"))), Failed)))]
 pub(crate) async fn get_manifest(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -106,9 +87,6 @@ pub(crate) async fn get_manifest(
 }
 
 /// Returns the lease's state, services, addresses and remaining paid time.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/status", tag = "lease",
-    params(("lease" = u64, Path)),
-    responses((status = 200, description = "The lease now", body = LeaseStatus), Failed)))]
 pub(crate) async fn status(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -119,10 +97,6 @@ pub(crate) async fn status(
 }
 
 /// Log lines, one JSON object a line; empty lines are heartbeats, `{"error": …}` is a last line.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/logs", tag = "lease",
-    params(("lease" = u64, Path), LogQuery),
-    responses((status = 200, description = "Lines of JSON, each one of these", body = LogLine,
-        content_type = "application/x-ndjson"), Failed)))]
 pub(crate) async fn logs(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -135,10 +109,6 @@ pub(crate) async fn logs(
 }
 
 /// Events, one JSON object a line; empty lines are heartbeats, `{"error": …}` is a last line.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/events", tag = "lease",
-    params(("lease" = u64, Path), EventQuery),
-    responses((status = 200, description = "Lines of JSON, each one of these", body = LeaseEvent,
-        content_type = "application/x-ndjson"), Failed)))]
 pub(crate) async fn events(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -151,12 +121,6 @@ pub(crate) async fn events(
 }
 
 /// Runs a command over a WebSocket (docs/reference/lease-api.md has the frames).
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/shell", tag = "lease",
-    params(("lease" = u64, Path), ("service" = String, Query), ("replica" = Option<u32>, Query),
-        ("cmd" = Vec<String>, Query, description = "once per word"), ("tty" = Option<bool>, Query),
-        ("rows" = Option<u16>, Query), ("columns" = Option<u16>, Query),
-        ("user" = Option<String>, Query, description = "USER or USER:GROUP, by name or id")),
-    responses((status = 101, description = "WebSocket"), Failed)))]
 pub(crate) async fn shell(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -175,11 +139,6 @@ pub(crate) async fn shell(
 }
 
 /// Returns the provider's signed price for new terms of the lease.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/quote", tag = "lease",
-    params(("lease" = u64, Path)),
-    request_body = QuoteRequest,
-    responses((status = 200, description = "The price, signed with the provider's hot key",
-        body = SignedQuote), Failed)))]
 pub(crate) async fn quote(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -191,9 +150,6 @@ pub(crate) async fn quote(
 }
 
 /// Restarts replicas one after the other.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/restart", tag = "lease",
-    params(("lease" = u64, Path)),
-    request_body = RestartRequest, responses((status = 204, description = "Restarted"), Failed)))]
 pub(crate) async fn restart(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

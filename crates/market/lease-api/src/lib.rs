@@ -32,8 +32,6 @@ mod query;
 mod ready_images;
 mod request;
 mod routes;
-#[cfg(test)]
-mod schemas;
 pub mod server;
 pub mod service;
 pub mod shell;

@@ -1,8 +1,19 @@
 //! The OpenAPI document, served at `/v1/openapi.json`: the file `openapi.json` in this crate's folder. A test
-//! compares it with the handlers and types.
+//! compares it with the list in `operations` and with the types.
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod description;
+#[cfg(test)]
+mod operations;
+#[cfg(test)]
+mod queries;
 
 use axum::response::{IntoResponse as _, Response};
 use http::header;
+
+#[cfg(test)]
+pub(crate) use self::description::AnyObject;
 
 /// The OpenAPI document as JSON text.
 #[must_use]
@@ -18,44 +29,8 @@ pub(crate) fn document() -> Response {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use serde_json::Value;
-    use utoipa::OpenApi as _;
 
-    use crate::ErrorBody;
-    use crate::handlers::{
-        self, accesses, blobs, challenge, files, gpu_check, network, replicas, round, volumes,
-    };
-
-    /// The document as the handlers and types describe it.
-    #[derive(utoipa::OpenApi)]
-    #[openapi(
-        info(
-            title = "Ionosphere lease API",
-            version = "1",
-            description = "A lease's interface at its provider. Callers show a client certificate that their key has authorised; docs/reference/lease-api.md says how one is made.",
-            license(name = "Apache-2.0", identifier = "Apache-2.0")
-        ),
-        servers(),
-        components(schemas(ErrorBody)),
-        paths(
-            handlers::provider, handlers::bid, handlers::put_manifest, handlers::get_manifest, handlers::status,
-            handlers::logs, handlers::events, handlers::shell, handlers::quote, handlers::restart, files::copy_in,
-            files::copy_out, files::upload_state, files::upload_file, files::download, files::delete_volumes,
-            replicas::forward, replicas::stats, replicas::unfinished_lines, accesses::accesses, handlers::earnings,
-            blobs::blob_states, blobs::put_blob, blobs::copy_in_blob,
-            volumes::snapshot, volumes::restore_volume, volumes::finish_restore,
-            network::join_network, network::network, network::leave_network,
-            challenge::heartbeat, challenge::put_secret, challenge::challenge, challenge::answer,
-            challenge::upload, challenge::download, round::join_round, round::ask_round, round::round_work,
-            round::part_proof,
-            gpu_check::join_gpu_check, gpu_check::gpu_work, gpu_check::gpu_opening,
-        ),
-        tags(
-            (name = "public", description = "For everybody"),
-            (name = "lease", description = "For the escrow account's owner and delegates"),
-            (name = "challenge", description = "For Slark operators, which prove by their secrets who they are")
-        )
-    )]
-    struct Document;
+    use super::{description, operations};
 
     /// Checks rules of OpenAPI 3.1 that the types do not enforce, for the parts that this document uses.
     fn faults(document: &Value) -> Vec<String> {
@@ -124,8 +99,8 @@ mod tests {
 
     /// `UPDATE=1 cargo test -p iono-lease-api openapi` updates the file.
     #[test]
-    fn the_committed_document_describes_the_handlers() {
-        let described = Document::openapi().to_pretty_json().unwrap() + "\n";
+    fn the_committed_document_describes_the_operations() {
+        let described = format!("{:#}\n", description::document(operations::by_tag()));
         if std::env::var_os("UPDATE").is_some() {
             let path = concat!(env!("CARGO_MANIFEST_DIR"), "/openapi.json");
             return std::fs::write(path, described).unwrap();

@@ -4,8 +4,8 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use axum_server::Handle;
-use hyper_util::rt::TokioTimer;
+use axum::Router;
+use iono_http::ConnectionLimits;
 use iono_identity::{Authenticator, IdentityError, ServerIdentity, server_config};
 use iono_tasks::Periodic;
 use tokio::task::JoinHandle;
@@ -53,9 +53,9 @@ pub enum ServerError {
 pub struct Server {
     address: SocketAddr,
     tls: Tls,
-    handle: Handle<SocketAddr>,
     shared: Arc<Shared>,
-    serving: JoinHandle<std::io::Result<()>>,
+    /// Accepts connections, and returns the open ones when draining begins.
+    accepting: JoinHandle<iono_http::Server>,
 }
 
 impl Server {
@@ -72,8 +72,8 @@ impl Server {
         listener.set_nonblocking(true)?;
         let address = listener.local_addr()?;
         let tls = Tls::new(server_config(identity)?);
-        let acceptor = Acceptor::new(tls.clone(), limits.connections, limits.header_timeout, light_nodes);
-        let header_timeout = limits.header_timeout;
+        let draining = CancellationToken::new();
+        let acceptor = Acceptor::new(tls.clone(), &limits, light_nodes, draining.clone());
         let shared = Arc::new(Shared {
             service,
             challenges,
@@ -83,25 +83,17 @@ impl Server {
             audit,
             limiter: Limiter::new(&limits),
             limits,
-            draining: CancellationToken::new(),
+            draining: draining.clone(),
             shells: TaskTracker::new(),
         });
 
-        let handle = Handle::new();
-        let mut server = axum_server::from_tcp(listener)?.acceptor(acceptor).handle(handle.clone());
-        let http = server.http_builder();
-        http.http1().timer(TokioTimer::new()).header_read_timeout(header_timeout).max_buf_size(64 * 1024);
-        http.http2()
-            .timer(TokioTimer::new())
-            .keep_alive_interval(Duration::from_secs(20))
-            .keep_alive_timeout(Duration::from_secs(20))
-            .max_concurrent_streams(64)
-            .max_header_list_size(64 * 1024);
+        let server =
+            iono_http::Server::new(tokio::net::TcpListener::from_std(listener)?, ConnectionLimits::NONE);
         let router = routes::router(Arc::clone(&shared));
-        let serving = tokio::spawn(server.serve(router.into_make_service()));
+        let accepting = tokio::spawn(accept(server, Arc::new(acceptor), router, draining));
         tokio::spawn(cleanup(Arc::clone(&shared)));
         tracing::info!(%address, pin = %identity.pin(), "lease API listening");
-        Ok(Self { address, tls, handle, shared, serving })
+        Ok(Self { address, tls, shared, accepting })
     }
 
     /// Lets operators with a seat measure GPUs from now on; the first service that is given stays.
@@ -136,8 +128,8 @@ impl Server {
     /// # Errors
     /// [`ServerError::Socket`] when accepting failed.
     pub async fn failed(&mut self) -> Result<(), ServerError> {
-        match (&mut self.serving).await {
-            Ok(result) => Ok(result?),
+        match (&mut self.accepting).await {
+            Ok(_) => Ok(()),
             Err(error) => Err(std::io::Error::other(error).into()),
         }
     }
@@ -147,11 +139,26 @@ impl Server {
     pub async fn drain(self, deadline: Duration) {
         self.shared.draining.cancel();
         self.shared.shells.close();
-        self.handle.graceful_shutdown(Some(deadline));
-        let _ = tokio::time::timeout(deadline, self.shared.shells.wait()).await;
-        // Ends at the deadline at the latest.
-        let _ = self.serving.await;
+        let requests = async {
+            if let Ok(server) = self.accepting.await {
+                server.drain(deadline).await;
+            }
+        };
+        let shells = tokio::time::timeout(deadline, self.shared.shells.wait());
+        _ = tokio::join!(requests, shells);
     }
+}
+
+/// Accepts connections until `draining` is cancelled, and returns the server with those that are open.
+async fn accept(
+    mut server: iono_http::Server,
+    acceptor: Arc<Acceptor>,
+    router: Router,
+    draining: CancellationToken,
+) -> iono_http::Server {
+    let serve = move |connection| Arc::clone(&acceptor).serve(connection, router.clone());
+    draining.run_until_cancelled(server.serve_with(serve)).await;
+    server
 }
 
 async fn cleanup(shared: Arc<Shared>) {

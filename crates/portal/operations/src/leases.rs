@@ -9,7 +9,7 @@ use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::lease::{Closed, LeaseEvent, LeaseSummary, LeaseUsage, LogLine, LogQuery, Status};
 use iono_client::leases::{lease_words, order_words};
-use iono_client::{Error, ErrorKind, Result, U256};
+use iono_client::{Client, Error, ErrorKind, Result, U256};
 use iono_primitives::{LeaseState, OrderState};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -54,11 +54,6 @@ impl Operations {
         self.client.lease(lease).status().await
     }
 
-    /// The resources in use; `None` if the provider reports none.
-    pub async fn lease_usage(&self, lease: u64) -> Result<Option<LeaseUsage>> {
-        self.client.lease(lease).usage().await?.try_next().await
-    }
-
     /// What the containers have written so far.
     pub async fn lease_log(&self, lease: u64, options: LogOptions) -> Result<Vec<LogLine>> {
         first_items(self.client.lease(lease).logs(&options.into_query()).await?).await
@@ -71,11 +66,6 @@ impl Operations {
         options: LogOptions,
     ) -> Result<BoxStream<'static, Result<LogLine>>> {
         self.client.lease(lease).follow_logs(&options.into_query()).await
-    }
-
-    /// What has happened to the containers so far.
-    pub async fn lease_events(&self, lease: u64) -> Result<Vec<LeaseEvent>> {
-        first_items(self.client.lease(lease).events().await?).await
     }
 
     /// The events, with new ones until the lease ends.
@@ -136,6 +126,16 @@ impl Operations {
             self.limit.settle(&Subject::Lease(lease), cost);
         }
     }
+}
+
+/// The resources that a lease uses; `None` if its provider reports none.
+pub async fn lease_usage(client: &Client, lease: u64) -> Result<Option<LeaseUsage>> {
+    client.lease(lease).usage().await?.try_next().await
+}
+
+/// What has happened to a lease's containers so far.
+pub async fn lease_events(client: &Client, lease: u64) -> Result<Vec<LeaseEvent>> {
+    first_items(client.lease(lease).events().await?).await
 }
 
 pub(crate) async fn first_items<T>(items: BoxStream<'static, Result<T>>) -> Result<Vec<T>> {

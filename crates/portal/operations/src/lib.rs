@@ -31,7 +31,7 @@ pub use self::job_view::JobView;
 pub use self::jobs::{JobRequest, JobsElsewhere, ResumeRequest};
 pub use self::leases::{
     CopyRequest, ExecRequest, Executed, ExtendRequest, LeaseRequest, LogOptions, RateRequest, RemoteFile,
-    Renewal, RenewalRequest, Rented, RestartRequest, UpdateRequest,
+    Renewal, RenewalRequest, Rented, RestartRequest, UpdateRequest, lease_events, lease_usage,
 };
 pub use self::limit::Spending;
 pub use self::local_access::LocalAccess;

@@ -1,7 +1,7 @@
 //! The market's providers and prices.
 
-use iono_client::Result;
 use iono_client::market::{Market, MarketQuery};
+use iono_client::{Client, Result};
 use iono_primitives::Region;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -22,7 +22,14 @@ pub struct MarketFilter {
 impl Operations {
     /// Providers, their free capacity, and prices.
     pub async fn market(&self, filter: MarketFilter) -> Result<Market> {
-        let gpu = filter.gpu.as_deref().map(gpu_model).transpose()?;
-        self.client.market(&MarketQuery { gpu, region: filter.region, ..MarketQuery::default() }).await
+        filter.read(&self.client).await
+    }
+}
+
+impl MarketFilter {
+    /// The providers that pass this filter, with their free capacity and prices.
+    pub async fn read(self, client: &Client) -> Result<Market> {
+        let gpu = self.gpu.as_deref().map(gpu_model).transpose()?;
+        client.market(&MarketQuery { gpu, region: self.region, ..MarketQuery::default() }).await
     }
 }

@@ -11,11 +11,9 @@ use serde::Serialize;
 /// What a handler returns.
 pub(crate) type Answered<T> = Result<Json<T>, HandlerError>;
 
-/// Lets a handler pass on an error of the client with `?`.
-pub(crate) struct HandlerError {
-    status: StatusCode,
-    document: ErrorDocument,
-}
+/// Lets a handler pass on an error of the client with `?`. [`ErrorResponse`] cannot convert from that error itself,
+/// since this crate defines neither type.
+pub(crate) struct HandlerError(ErrorResponse);
 
 /// A request that was refused or has failed.
 #[derive(Serialize, JsonSchema)]
@@ -24,9 +22,14 @@ pub(crate) struct ErrorDocument {
     pub(crate) error: Error,
 }
 
-impl HandlerError {
-    pub(crate) fn new(status: StatusCode, error: Error) -> Self {
-        Self { status, document: ErrorDocument { error } }
+/// Answers an error with another status than the one that follows from its kind.
+pub(crate) fn error_response(status: StatusCode, error: Error) -> ErrorResponse {
+    ErrorResponse::json(status, &ErrorDocument { error })
+}
+
+impl From<ErrorResponse> for HandlerError {
+    fn from(response: ErrorResponse) -> Self {
+        Self(response)
     }
 }
 
@@ -38,12 +41,12 @@ impl From<Error> for HandlerError {
             ErrorKind::Rpc | ErrorKind::Provider | ErrorKind::Timeout => StatusCode::BAD_GATEWAY,
             _ => StatusCode::CONFLICT,
         };
-        Self::new(status, error)
+        Self(error_response(status, error))
     }
 }
 
 impl IntoResponse for HandlerError {
     fn into_response(self) -> Response {
-        ErrorResponse::json(self.status, &self.document).into_response()
+        self.0.into_response()
     }
 }

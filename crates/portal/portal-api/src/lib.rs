@@ -13,4 +13,3 @@ mod job_files;
 mod listener;
 pub mod page;
 pub mod rest;
-mod schemas;

@@ -4,7 +4,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use axum::Router;
-use axum::serve::ListenerExt as _;
 use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use iono_portal::Sessions;
 use tokio::net::TcpListener;
@@ -27,10 +26,8 @@ impl LocalListener {
     }
 
     /// Answers requests until the future is dropped. Requests from other sites do not reach `api`.
-    pub(crate) async fn serve(self, sessions: Arc<Sessions>, api: Router) -> std::io::Result<()> {
+    pub(crate) async fn serve(self, sessions: Arc<Sessions>, api: Router) {
         let router = iono_portal::router(self.address, sessions, api);
-        // Streams consist of short lines, and each should go out at once.
-        let socket = self.socket.tap_io(|stream| drop(stream.set_nodelay(true)));
-        axum::serve(socket, router).await
+        iono_http::serve_unlimited(self.socket, router).await;
     }
 }

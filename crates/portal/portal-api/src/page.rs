@@ -20,11 +20,11 @@ mod network;
 mod overview;
 mod portal;
 mod provider_gas;
+mod rest_reads;
 mod routes;
 mod runs;
 #[cfg(all(test, feature = "functions", feature = "storage", feature = "vpn"))]
 mod schemas;
-mod services;
 mod shell;
 mod spending_keys;
 #[cfg(feature = "storage")]
@@ -38,7 +38,7 @@ mod vpn;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_client::Result;
 use iono_operations::Operations;
 use iono_portal::Sessions;
 
@@ -78,11 +78,11 @@ impl PageServer {
     /// [`Operations::end`] has to follow.
     ///
     /// # Errors
-    /// When the port fails.
+    /// When the key's account cannot be read.
     pub async fn serve(self, machine: Box<dyn Machine>, operations: Option<Arc<Operations>>) -> Result<()> {
         let portal = Portal::new(machine, operations).await?;
-        let ended = self.listener.serve(self.sessions, routes::api(portal)).await;
-        ended.or_fail(ErrorKind::Failed, "the portal has ended")
+        self.listener.serve(self.sessions, routes::api(portal)).await;
+        Ok(())
     }
 }
 

@@ -14,13 +14,14 @@ use std::sync::Arc;
 use axum::http::{StatusCode, header};
 use axum::routing::get;
 use axum::{Router, middleware};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{Error, ErrorKind, Result};
 use iono_operations::Operations;
 use iono_portal::Sessions;
 
+pub(crate) use self::api::{Account, Route};
 use self::bearer::BearerToken;
 use self::repeats::Repeats;
-use crate::handler_error::HandlerError;
+use crate::handler_error::error_response;
 use crate::listener::LocalListener;
 
 /// Where the bearer token of a [`RestServer`] is.
@@ -76,17 +77,11 @@ impl RestServer {
     }
 
     /// Answers requests until the future is dropped. [`Operations::end`] has to follow.
-    ///
-    /// # Errors
-    /// When the port fails.
-    pub async fn serve(self) -> Result<()> {
+    pub async fn serve(self) {
         let router = router(&self.operations, &self.repeats, self.bearer);
         // No link is ever shown, so no browser gets a session.
         let sessions = Arc::new(Sessions::new(|_: &str| {}));
-        tokio::select! {
-            ended = self.listener.serve(sessions, router) => ended.or_fail(ErrorKind::Failed, "the server has ended"),
-            () = self.repeats.prune_regularly() => Ok(()),
-        }
+        tokio::join!(self.listener.serve(sessions, router), self.repeats.prune_regularly());
     }
 }
 
@@ -94,7 +89,7 @@ fn router(operations: &Arc<Operations>, repeats: &Arc<Repeats>, bearer: BearerTo
     let api = routes::all();
     let description = ([(header::CONTENT_TYPE, "application/json")], api.description().to_string());
     let refuse = |status, kind, why: &str| {
-        HandlerError::new(status, Error::new(kind, why).hint("/v1/openapi.json has all"))
+        error_response(status, Error::new(kind, why).hint("/v1/openapi.json has all"))
     };
     api.into_router(operations, repeats)
         .route_layer(middleware::from_fn_with_state(bearer, bearer::authorise))
@@ -105,6 +100,11 @@ fn router(operations: &Arc<Operations>, repeats: &Arc<Repeats>, bearer: BearerTo
         .fallback(async move || {
             refuse(StatusCode::NOT_FOUND, ErrorKind::NotFound, "no request has this path")
         })
+}
+
+/// The requests that change nothing. The portal answers some of them too.
+pub(crate) fn reads() -> impl Iterator<Item = Route> {
+    routes::all().into_reads()
 }
 
 /// The OpenAPI document of all requests.

@@ -13,6 +13,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
 use http::StatusCode;
+use iono_http::ErrorResponse;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -61,5 +62,6 @@ async fn login(State(sessions): State<Arc<Sessions>>, Json(login): Json<Login>) 
 
 /// An error in the form that all paths under `/api/` have.
 fn refuse(status: StatusCode, message: &str) -> Response {
-    (status, Json(json!({ "error": { "code": "session", "message": message } }))).into_response()
+    ErrorResponse::json(status, &json!({ "error": { "code": "session", "message": message } }))
+        .into_response()
 }

@@ -7,14 +7,9 @@ use iono_primitives::LeaseId;
 use super::{Reply, SharedState};
 use crate::peer::Peer;
 use crate::request::Id;
-#[cfg(test)]
-use crate::schemas::Failed;
 use crate::{Action, LeaseAccesses};
 
 /// Who has used the lease's API, or has tried to. It can be read after the lease's end too.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/accesses", tag = "lease",
-    params(("lease" = u64, Path)),
-    responses((status = 200, description = "The whole record", body = LeaseAccesses), Failed)))]
 pub(crate) async fn accesses(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

@@ -12,15 +12,10 @@ use super::{Reply, SharedState};
 use crate::batches::batches;
 use crate::peer::Peer;
 use crate::request::Id;
-#[cfg(test)]
-use crate::schemas::{ArchiveBody, Failed};
 use crate::types::*;
 use crate::{Action, gzip, query};
 
 /// How much of some blobs the provider has from the lease's escrow account.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/blobs", tag = "lease",
-    params(("lease" = u64, Path), ("digest" = Vec<String>, Query, description = "once per blob")),
-    responses((status = 200, description = "Their states", body = BlobStates), Failed)))]
 pub(crate) async fn blob_states(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -32,11 +27,6 @@ pub(crate) async fn blob_states(
 }
 
 /// Uploads the bytes of a blob from `offset` on.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/blobs", tag = "lease",
-    params(("lease" = u64, Path), ("digest" = String, Query), ("size" = u64, Query),
-        ("offset" = Option<u64>, Query), ("gzip" = Option<bool>, Query)),
-    request_body(content = inline(ArchiveBody), content_type = "application/octet-stream"),
-    responses((status = 204, description = "Complete and verified"), Failed)))]
 pub(crate) async fn put_blob(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -56,9 +46,6 @@ pub(crate) async fn put_blob(
 }
 
 /// Unpacks a blob, which is a tar archive, below `path`.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/blobs/unpack", tag = "lease",
-    params(("lease" = u64, Path), ("digest" = String, Query), FilePath),
-    responses((status = 204, description = "Unpacked"), Failed)))]
 pub(crate) async fn copy_in_blob(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

@@ -12,8 +12,6 @@ use super::seat::{ProvenSeat, admit};
 use super::{Reply, SharedState};
 use crate::peer::Peer;
 use crate::request::{Id, json, limit_size};
-#[cfg(test)]
-use crate::schemas::{ArchiveBody, Failed};
 use crate::transfer_data::TransferData;
 use crate::types::*;
 use crate::{ApiError, query};
@@ -38,9 +36,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Seat {
 }
 
 /// Answers a Slark operator, which shows that the provider is there.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/heartbeats", tag = "challenge",
-    request_body = HeartbeatRequest,
-    responses((status = 200, description = "A signed receipt", body = Heartbeat), Failed)))]
 pub(crate) async fn heartbeat(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -50,10 +45,6 @@ pub(crate) async fn heartbeat(
 }
 
 /// Takes an operator's secret of a slot, on which the puzzle depends.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/challenges/{slot}/secrets/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path)),
-    request_body = SecretRequest,
-    responses((status = 202, description = "The puzzle will depend on it", body = SecretReceipt), Failed)))]
 pub(crate) async fn put_secret(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -68,9 +59,6 @@ pub(crate) async fn put_secret(
 }
 
 /// Progress of a slot's challenge, with the commitment to the solution.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/challenges/{slot}", tag = "challenge",
-    params(("slot" = u64, Path)),
-    responses((status = 200, description = "The challenge now", body = ChallengeStatus), Failed)))]
 pub(crate) async fn challenge(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -80,10 +68,6 @@ pub(crate) async fn challenge(
 }
 
 /// Answers an operator's question about the solution.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/challenges/{slot}/answers/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path)),
-    request_body = AnswerRequest,
-    responses((status = 200, description = "The signed answer", body = SignedAnswer), Failed)))]
 pub(crate) async fn answer(
     ProvenSeat { slot, operator, service, .. }: ProvenSeat,
     body: Body,
@@ -93,10 +77,6 @@ pub(crate) async fn answer(
 }
 
 /// Receives data, so that an operator can measure the way to the provider. At most 16 MiB.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/challenges/{slot}/transfer/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path)),
-    request_body(content = inline(ArchiveBody), content_type = "application/octet-stream"),
-    responses((status = 200, description = "Hash of the data", body = TransferReceipt), Failed)))]
 pub(crate) async fn upload(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -114,10 +94,6 @@ pub(crate) async fn upload(
 }
 
 /// Sends data, so that an operator can measure the way from the provider.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/challenges/{slot}/transfer/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path), TransferQuery),
-    responses((status = 200, description = "The data", body = inline(ArchiveBody),
-        content_type = "application/octet-stream"), Failed)))]
 pub(crate) async fn download(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

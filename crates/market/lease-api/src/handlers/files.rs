@@ -16,8 +16,6 @@ use crate::batches::batches;
 use crate::guard::OpenStream;
 use crate::peer::Peer;
 use crate::request::{Id, limit_size, read};
-#[cfg(test)]
-use crate::schemas::{ArchiveBody, Failed};
 use crate::types::*;
 use crate::{Action, ApiError, ByteStream, query};
 
@@ -43,10 +41,6 @@ pub(super) fn incoming(body: Body, limit: u64) -> ByteStream {
 }
 
 /// Unpacks a tar archive below `path`.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/files", tag = "lease",
-    params(("lease" = u64, Path), FilePath),
-    request_body(content = inline(ArchiveBody), content_type = "application/x-tar"),
-    responses((status = 204, description = "Unpacked"), Failed)))]
 pub(crate) async fn copy_in(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -64,9 +58,6 @@ pub(crate) async fn copy_in(
 }
 
 /// Returns the offset at which the upload of a file continues.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/uploads", tag = "lease",
-    params(("lease" = u64, Path), FileUpload),
-    responses((status = 200, description = "How far it has come", body = UploadState), Failed)))]
 pub(crate) async fn upload_state(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -78,10 +69,6 @@ pub(crate) async fn upload_state(
 }
 
 /// Uploads the bytes of a file from `offset` on. The file replaces the destination when it is complete.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/uploads", tag = "lease",
-    params(("lease" = u64, Path), FileUpload),
-    request_body(content = inline(ArchiveBody), content_type = "application/octet-stream"),
-    responses((status = 204, description = "Complete and in its place"), Failed)))]
 pub(crate) async fn upload_file(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -99,10 +86,6 @@ pub(crate) async fn upload_file(
 }
 
 /// A file or directory as a tar archive; after the lease's end, of its kept volumes.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/files", tag = "lease",
-    params(("lease" = u64, Path), FilePath),
-    responses((status = 200, description = "The archive", body = inline(ArchiveBody),
-        content_type = "application/x-tar"), Failed)))]
 pub(crate) async fn copy_out(
     shared: SharedState,
     peer: Extension<Peer>,
@@ -113,10 +96,6 @@ pub(crate) async fn copy_out(
 }
 
 /// Returns a file or directory as a tar archive, without the bytes that the client has already.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/downloads", tag = "lease",
-    params(("lease" = u64, Path), FilePath), request_body = DownloadRequest,
-    responses((status = 200, description = "The archive", body = inline(ArchiveBody),
-        content_type = "application/x-tar"), Failed)))]
 pub(crate) async fn download(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -137,8 +116,6 @@ pub(crate) async fn download(
 }
 
 /// Deletes the volumes that are kept after the lease's end.
-#[cfg_attr(test, utoipa::path(delete, path = "/v1/leases/{lease}/volumes", tag = "lease",
-    params(("lease" = u64, Path)), responses((status = 204, description = "They are being deleted"), Failed)))]
 pub(crate) async fn delete_volumes(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

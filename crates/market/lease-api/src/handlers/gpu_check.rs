@@ -11,15 +11,10 @@ use super::seat::ProvenSeat;
 use super::{Reply, SharedState};
 use crate::guard::Shared;
 use crate::request::json;
-#[cfg(test)]
-use crate::schemas::Failed;
 use crate::types::*;
 use crate::{ApiError, GpuCheckService};
 
 /// Lets an operator take part in the check of the GPUs, and starts it if nobody has.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/gpu-checks/{slot}/seats/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path)),
-    responses((status = 200, description = "The check now", body = GpuCheckStatus), Failed)))]
 pub(crate) async fn join_gpu_check(
     State(shared): SharedState,
     seat: ProvenSeat,
@@ -28,10 +23,6 @@ pub(crate) async fn join_gpu_check(
 }
 
 /// Takes an operator's nonce of a phase, and answers when all cards have worked on it.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/gpu-checks/{slot}/work/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path)),
-    request_body = GpuWorkRequest,
-    responses((status = 200, description = "The commitments of the cards", body = GpuWork), Failed)))]
 pub(crate) async fn gpu_work(
     State(shared): SharedState,
     seat: ProvenSeat,
@@ -42,11 +33,6 @@ pub(crate) async fn gpu_work(
 }
 
 /// Opens the rows and walks of a card that an operator's nonce chooses.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/gpu-checks/{slot}/openings/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path)),
-    request_body = GpuOpeningRequest,
-    responses((status = 200, description = "32 `rows` with their `products` and `siblings`, and the siblings of 32 `walks`",
-        body = Object), Failed)))]
 pub(crate) async fn gpu_opening(
     State(shared): SharedState,
     seat: ProvenSeat,

@@ -10,14 +10,9 @@ use super::{Reply, SharedState};
 use crate::Action;
 use crate::peer::Peer;
 use crate::request::{Id, json};
-#[cfg(test)]
-use crate::schemas::Failed;
 use crate::types::*;
 
 /// Joins a private network, or replaces the peers.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/network", tag = "lease",
-    params(("lease" = u64, Path)), request_body = NetworkRequest,
-    responses((status = 200, description = "Joined", body = NetworkStatus), Failed)))]
 pub(crate) async fn join_network(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -29,9 +24,6 @@ pub(crate) async fn join_network(
 }
 
 /// The lease's addresses in its private network, and the peers that answer.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/network", tag = "lease",
-    params(("lease" = u64, Path)),
-    responses((status = 200, description = "Its state", body = NetworkStatus), Failed)))]
 pub(crate) async fn network(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -42,8 +34,6 @@ pub(crate) async fn network(
 }
 
 /// Leaves the private network.
-#[cfg_attr(test, utoipa::path(delete, path = "/v1/leases/{lease}/network", tag = "lease",
-    params(("lease" = u64, Path)), responses((status = 204, description = "It is in none"), Failed)))]
 pub(crate) async fn leave_network(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

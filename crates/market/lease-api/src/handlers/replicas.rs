@@ -8,14 +8,10 @@ use iono_primitives::LeaseId;
 use super::{Reply, SharedState};
 use crate::peer::Peer;
 use crate::request::{Id, upgrade};
-#[cfg(test)]
-use crate::schemas::Failed;
 use crate::types::*;
 use crate::{Action, ApiError, forward_stream, ndjson, query, shell_socket};
 
 /// Connects to a port of a replica over a WebSocket or an upgrade to `tcp` (docs/reference/lease-api.md has both).
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/forward", tag = "lease",
-    params(("lease" = u64, Path), ReplicaPort), responses((status = 101, description = "WebSocket"), Failed)))]
 pub(crate) async fn forward(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -39,9 +35,6 @@ pub(crate) async fn forward(
 }
 
 /// Processors, memory, disks, network and GPUs that the replicas use.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/stats", tag = "lease",
-    params(("lease" = u64, Path)),
-    responses((status = 200, description = "One measurement", body = LeaseStats), Failed)))]
 pub(crate) async fn stats(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -52,10 +45,6 @@ pub(crate) async fn stats(
 }
 
 /// Lines that have no end yet, such as progress bars, whenever they change. The text is empty once a line has ended.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/logs/unfinished", tag = "lease",
-    params(("lease" = u64, Path), ("service" = Option<String>, Query)),
-    responses((status = 200, description = "Lines of JSON, each one of these", body = LogLine,
-        content_type = "application/x-ndjson"), Failed)))]
 pub(crate) async fn unfinished_lines(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

@@ -9,23 +9,14 @@ use super::Reply;
 use super::seat::ProvenSeat;
 use crate::ApiError;
 use crate::request::json;
-#[cfg(test)]
-use crate::schemas::Failed;
 use crate::types::*;
 
 /// Waits until a round opens. The operator sends its nonce at once afterwards.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/challenges/{slot}/rounds/{operator}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path)),
-    responses((status = 200, description = "The round, and the parts of the task", body = OpenRound), Failed)))]
 pub(crate) async fn join_round(seat: ProvenSeat) -> Reply<Json<OpenRound>> {
     seat.service.join_round(seat.slot, seat.operator).await.map(Json)
 }
 
 /// Adds the operator's nonce to a round, and answers when all parts have done their short walk.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/challenges/{slot}/rounds/{operator}/{round}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path), ("round" = u32, Path)),
-    request_body = AnswerRequest,
-    responses((status = 200, description = "The signed claims of all parts", body = SignedAnswer), Failed)))]
 pub(crate) async fn ask_round(
     seat: ProvenSeat,
     path: Result<Path<(u64, u32, u32)>, PathRejection>,
@@ -37,9 +28,6 @@ pub(crate) async fn ask_round(
 }
 
 /// Answers when all parts have done the whole work of a round.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/challenges/{slot}/rounds/{operator}/{round}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path), ("round" = u32, Path)),
-    responses((status = 200, description = "The signed claims of all parts", body = SignedAnswer), Failed)))]
 pub(crate) async fn round_work(
     seat: ProvenSeat,
     path: Result<Path<(u64, u32, u32)>, PathRejection>,
@@ -49,9 +37,6 @@ pub(crate) async fn round_work(
 }
 
 /// The proofs of one part in a round.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/challenges/{slot}/rounds/{operator}/{round}/{part}", tag = "challenge",
-    params(("slot" = u64, Path), ("operator" = u32, Path), ("round" = u32, Path), ("part" = u32, Path)),
-    responses((status = 200, description = "The proof", body = PartProof), Failed)))]
 pub(crate) async fn part_proof(
     seat: ProvenSeat,
     path: Result<Path<(u64, u32, u32, usize)>, PathRejection>,

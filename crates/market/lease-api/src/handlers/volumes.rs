@@ -9,20 +9,11 @@ use iono_primitives::LeaseId;
 
 use super::files::{TAR_MEDIA_TYPE, incoming, while_allowed};
 use super::{Reply, SharedState};
-#[cfg(test)]
-use crate::ReplicaVolume;
 use crate::peer::Peer;
 use crate::request::Id;
-#[cfg(test)]
-use crate::schemas::{ArchiveBody, Failed};
 use crate::{Action, query};
 
 /// All persistent volumes as one tar archive; after the lease's end, those that are kept.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/snapshot", tag = "lease",
-    params(("lease" = u64, Path),
-        ("stop" = Option<bool>, Query, description = "stops the workload until the response ends")),
-    responses((status = 200, description = "The archive", body = inline(ArchiveBody), content_type = "application/x-tar"),
-        Failed)))]
 pub(crate) async fn snapshot(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -40,10 +31,6 @@ pub(crate) async fn snapshot(
 }
 
 /// Replaces a volume's content with its part of a snapshot, before the lease's first start.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/restore", tag = "lease",
-    params(("lease" = u64, Path), ReplicaVolume),
-    request_body(content = inline(ArchiveBody), content_type = "application/x-tar"),
-    responses((status = 204, description = "Restored"), Failed)))]
 pub(crate) async fn restore_volume(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,
@@ -62,8 +49,6 @@ pub(crate) async fn restore_volume(
 }
 
 /// Lets a lease start that waits for its volumes.
-#[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/restore", tag = "lease",
-    params(("lease" = u64, Path)), responses((status = 204, description = "It starts"), Failed)))]
 pub(crate) async fn finish_restore(
     State(shared): SharedState,
     Extension(peer): Extension<Peer>,

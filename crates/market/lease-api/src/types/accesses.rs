@@ -9,7 +9,7 @@ use crate::{AccessRecord, Outcome};
 
 /// Who has used a lease's API, or has tried to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct LeaseAccesses {
     /// The accesses to the lease, oldest first.
@@ -22,7 +22,7 @@ pub struct LeaseAccesses {
 
 /// One request, or several equal ones within an hour.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct AccessEntry {
     /// Unix time of the first request, in seconds.
@@ -38,12 +38,12 @@ pub struct AccessEntry {
     /// The error's code, unless the request was allowed.
     pub code: Option<String>,
     /// The account that signed, if it was authenticated.
-    #[cfg_attr(test, schema(value_type = Option<String>))]
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub account: Option<Address>,
     /// The pin of the caller's TLS key.
     pub key: Option<String>,
     /// The caller's IP address. A light node does not learn it from its gateway.
-    #[cfg_attr(test, schema(value_type = Option<String>))]
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub address: Option<IpAddr>,
 }
 

@@ -9,6 +9,8 @@ use iono_puzzle::{Commitment, Size};
 use serde::{Deserialize, Serialize};
 
 use crate::ErrorBody;
+#[cfg(test)]
+use crate::openapi::AnyObject;
 
 /// Largest amount of data in one transfer, in bytes.
 pub const MAX_TRANSFER: u64 = 16 << 20;
@@ -19,7 +21,7 @@ pub const LEASE_FIRST: &str = "lease_first";
 
 /// A Slark operator's request that checks whether the provider is online.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct HeartbeatRequest {
     /// The present slot.
@@ -27,16 +29,16 @@ pub struct HeartbeatRequest {
     /// The operator, which must have a seat at this provider.
     pub operator: u32,
     /// The operator's nonce for this provider and slot.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub nonce: B256,
 }
 
 /// The answer to a [`HeartbeatRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Heartbeat {
     /// The provider's signature of a receipt whose content is zero, 65 bytes.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub signature: Bytes,
     /// Name and version of the provider's software.
     pub software: String,
@@ -48,17 +50,17 @@ pub struct Heartbeat {
 
 /// An operator's secret of a slot, on which the puzzle depends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SecretRequest {
     /// The secret of step 0.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub secret: B256,
 }
 
 /// The answer to a [`SecretRequest`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SecretReceipt {
     /// True if the puzzle will depend on the secret.
     pub accepted: bool,
@@ -66,7 +68,7 @@ pub struct SecretReceipt {
 
 /// Progress of a challenge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum ChallengeState {
     /// The provider waits for the operators' secrets.
@@ -81,7 +83,7 @@ pub enum ChallengeState {
 
 /// A challenge as the provider sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ChallengeStatus {
     /// How far the provider has come with the challenge.
     pub state: ChallengeState,
@@ -89,54 +91,54 @@ pub struct ChallengeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<ErrorBody>,
     /// The accepted secrets by operator.
-    #[cfg_attr(test, schema(value_type = BTreeMap<String, String>))]
+    #[cfg_attr(test, schemars(with = "BTreeMap<String, String>"))]
     pub secrets: BTreeMap<u32, B256>,
     /// The resources that the provider has to prove.
-    #[cfg_attr(test, schema(value_type = Object))]
+    #[cfg_attr(test, schemars(with = "AnyObject"))]
     pub size: Size,
     /// Commitment to the solution, once there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schema(value_type = Option<Object>))]
+    #[cfg_attr(test, schemars(with = "Option<AnyObject>"))]
     pub commitment: Option<Commitment>,
 }
 
 /// A question about the solution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AnswerRequest {
     /// The operator's nonce for this provider and slot; it determines the question.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub nonce: B256,
 }
 
 /// The answer to an [`AnswerRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SignedAnswer {
     /// An `iono_puzzle::PuzzleResponse` as JSON text.
     pub answer: String,
     /// Receipt over the keccak256 of `answer`, 65 bytes.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub signature: Bytes,
 }
 
 /// The answer to an upload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TransferReceipt {
     /// keccak256 of the received bytes.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub hash: B256,
 }
 
 /// The data that an operator downloads to measure a provider's network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TransferQuery {
     /// Number of bytes, at most 16 MiB.
     pub bytes: u64,
     /// Determines the data: it is the ChaCha20 key stream (RFC 8439, counter and nonce zero) of this key.
-    #[cfg_attr(test, param(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub nonce: B256,
 }

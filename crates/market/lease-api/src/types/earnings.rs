@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 /// What a provider has earned and spent in its last days (UTC), by its own records.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ProviderEarnings {
     /// The sum of all days in `days`.
     pub total: ProfitAndLoss,
@@ -20,7 +19,6 @@ impl ProviderEarnings {
 
 /// What a provider has earned and spent on one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct DayOfEarnings {
     /// The date in UTC, such as `2027-01-31`.
     pub day: String,
@@ -30,7 +28,6 @@ pub struct DayOfEarnings {
 
 /// US dollars at the present prices, as decimals. Costs are negative, and `left` is the sum of the other amounts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ProfitAndLoss {
     /// What leases have earned after the market's fees, settled or not.
     pub rent: String,

@@ -8,10 +8,12 @@ use iono_puzzle_gpu::{CardInfo, Commitment, Phase};
 use serde::{Deserialize, Serialize};
 
 use crate::ErrorBody;
+#[cfg(test)]
+use crate::openapi::AnyObject;
 
 /// Progress of a check of GPUs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum GpuCheckState {
     /// The cards fill their memory.
@@ -24,7 +26,7 @@ pub enum GpuCheckState {
 
 /// A check of GPUs as operators see it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GpuCheckStatus {
     /// Version of the provider's puzzles.
     pub version: u8,
@@ -39,50 +41,50 @@ pub struct GpuCheckStatus {
 
 /// A card in a check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GpuCard {
     /// The market's name for the card's model; empty when the provider's cards differ.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub model: GpuModel,
     /// What the card's driver reports: `name`, `uuid`, `memory_mib` and the version of the `driver`.
-    #[cfg_attr(test, schema(value_type = Object))]
+    #[cfg_attr(test, schemars(with = "AnyObject"))]
     pub info: CardInfo,
 }
 
 /// An operator's nonce for a phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct GpuWorkRequest {
     /// The phase of the check: first `products`, then `walks`.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub phase: Phase,
     /// Random bytes on which the cards' work depends.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub nonce: B256,
 }
 
 /// What the cards did in a phase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GpuWork {
     /// The nonces on which the work depends, by operator.
-    #[cfg_attr(test, schema(value_type = BTreeMap<u32, String>))]
+    #[cfg_attr(test, schemars(with = "BTreeMap<String, String>"))]
     pub nonces: BTreeMap<u32, B256>,
     /// For each card: the `size` of its rounds, their number `rounds`, and the `root` over their results.
-    #[cfg_attr(test, schema(value_type = Vec<Object>))]
+    #[cfg_attr(test, schemars(with = "Vec<AnyObject>"))]
     pub commitments: Vec<Commitment>,
 }
 
 /// An operator's question about a card's commitments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct GpuOpeningRequest {
     /// The card's number.
     pub card: u32,
     /// Random bytes, which choose the rows and walks.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub nonce: B256,
 }
 

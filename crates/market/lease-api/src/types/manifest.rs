@@ -60,10 +60,10 @@ impl SaltedManifest {
 
 /// The provider has stored the manifest and starts what it asks for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ManifestReceipt {
     /// keccak256(salt ‖ canonical manifest), as on chain.
-    #[cfg_attr(test, schema(value_type = String, example = "0x00…"))]
+    #[cfg_attr(test, schemars(with = "String", extend("example" = "0x00…")))]
     pub hash: B256,
     /// `false` when the provider already had the same manifest.
     pub changed: bool,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// Joins a lease to a private network, or replaces its peers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NetworkRequest {
     /// The lease's number in the network. Its replicas get the addresses `100.96.NUMBER.1` and following.
     pub number: u8,
@@ -17,21 +17,21 @@ pub struct NetworkRequest {
 
 /// How a lease of a private network is reached by WireGuard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NetworkPeer {
     /// The lease's number in the network.
     pub number: u8,
     /// The lease's public key for the tunnel.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub public_key: B256,
     /// Address and UDP port at which the lease is reached.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub endpoint: SocketAddr,
 }
 
 /// A lease in a private network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NetworkStatus {
     /// What the other leases need to know to reach this lease.
     pub member: NetworkPeer,
@@ -45,14 +45,14 @@ pub struct NetworkStatus {
 
 /// A replica's address in a private network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ReplicaAddress {
     /// Name of the service.
     pub service: String,
     /// Number of the replica within its service, from 0.
     pub replica: u32,
     /// The replica's IPv4 address in the private network.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub address: Ipv4Addr,
 }
 

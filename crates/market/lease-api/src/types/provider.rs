@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 /// A provider's offer and state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ProviderInfo {
     /// The provider's id in the registry.
-    #[cfg_attr(test, schema(value_type = u32))]
+    #[cfg_attr(test, schemars(with = "u32"))]
     pub provider: ProviderId,
     /// Name and version of the provider's software.
     pub software: String,
@@ -20,7 +20,7 @@ pub struct ProviderInfo {
     /// Id of the chain that the provider serves.
     pub chain_id: u64,
     /// The contract that authorisations name.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub lease_access: Address,
     /// The provider's region, such as `eu-west/3`.
     pub region: String,
@@ -43,7 +43,7 @@ pub struct ProviderInfo {
 
 /// How a provider runs leases, by its own statement.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Hosting {
     /// What the provider serves beyond the first release: `manifest-2`, `manifest-3`, `resumable-copies`, `forward`,
@@ -132,7 +132,7 @@ impl Hosting {
 
 /// Amounts of resources.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Capacity {
     /// CPU in thousandths of a core.
     pub cpu_millicores: u64,
@@ -149,7 +149,7 @@ pub struct Capacity {
 
 /// GPUs of one model.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GpuCount {
     /// The GPU model, such as `rtx4090`.
     pub model: String,
@@ -159,7 +159,7 @@ pub struct GpuCount {
 
 /// A provider's prices in US dollars an hour, as decimals such as `0.025`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PriceList {
     /// US dollars an hour for one core.
     pub core: String,
@@ -173,10 +173,10 @@ pub struct PriceList {
 
 /// A provider's decision about an order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BidAnswer {
     /// The order that the decision is about.
-    #[cfg_attr(test, schema(value_type = u64))]
+    #[cfg_attr(test, schemars(with = "u64"))]
     pub order: OrderId,
     /// Whether the provider has bid on the order.
     pub decision: BidDecision,
@@ -188,7 +188,7 @@ pub struct BidAnswer {
 
 /// Whether a provider has bid on an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum BidDecision {
     /// The provider has bid.
@@ -203,7 +203,7 @@ pub enum BidDecision {
 
 /// One reason against a bid.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NoBidReason {
     /// What was insufficient or did not match: `cpu`, `memory`, `gpu`, `price`, `region`, …
     pub dimension: String,

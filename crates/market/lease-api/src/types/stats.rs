@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 /// One measurement of a lease. Counters grow from a replica's start; two measurements give rates.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LeaseStats {
     /// The running replicas, at most 64.
     pub replicas: Vec<ReplicaStats>,
@@ -12,7 +11,6 @@ pub struct LeaseStats {
 
 /// What one replica uses; `null` where the provider cannot tell.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ReplicaStats {
     /// Name of the service.
     pub service: String,
@@ -44,7 +42,6 @@ pub struct ReplicaStats {
 
 /// The use of one mount.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct DiskStats {
     /// Path of the mount in the replica.
     pub path: String,
@@ -56,7 +53,6 @@ pub struct DiskStats {
 
 /// The use of one card.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct GpuStats {
     /// Percentage of the time in which the GPU was busy.
     pub busy_percent: Option<u8>,
@@ -68,7 +64,6 @@ pub struct GpuStats {
 
 /// A limit that a replica has reached.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LimitHit {
     /// Which limit was reached: `processes` or `disk`. More may be added.
     pub limit: String,

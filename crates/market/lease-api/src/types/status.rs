@@ -6,16 +6,16 @@ use serde::{Deserialize, Serialize};
 
 /// State, services, addresses and remaining paid time of a lease.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct LeaseStatus {
     /// Id of the lease.
-    #[cfg_attr(test, schema(value_type = u64))]
+    #[cfg_attr(test, schemars(with = "u64"))]
     pub lease: LeaseId,
     /// The lease's state on chain: `pending`, `active`, `paused` or `closed`.
-    #[cfg_attr(test, schema(value_type = String))]
+    #[cfg_attr(test, schemars(with = "String"))]
     pub state: LeaseState,
     /// Why the lease was closed.
-    #[cfg_attr(test, schema(value_type = Option<String>))]
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub close_reason: Option<CloseReason>,
     /// Why the lease is paused.
     pub paused_reason: Option<PausedReason>,
@@ -26,7 +26,7 @@ pub struct LeaseStatus {
     /// Seconds of paid time left.
     pub seconds_left: u64,
     /// Hash of the manifest that runs; absent before one was sent.
-    #[cfg_attr(test, schema(value_type = Option<String>))]
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub manifest_hash: Option<B256>,
     /// The lease's services, sorted by name.
     pub services: Vec<ServiceStatus>,
@@ -39,7 +39,7 @@ pub struct LeaseStatus {
 
 /// Why a lease is paused and not billed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum PausedReason {
     /// The provider lost the manifest: `iono` sends it again.
@@ -52,7 +52,6 @@ pub enum PausedReason {
 
 /// One service of the manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ServiceStatus {
     /// Name of the service.
     pub name: String,
@@ -86,7 +85,6 @@ pub struct ServiceStatus {
 
 /// Why a service does not run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct Problem {
     /// The kind of problem: `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More
     /// codes may be added.
@@ -118,7 +116,6 @@ impl Problem {
 
 /// A service that crashes repeatedly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct CrashWarning {
     /// Number of consecutive crashes, without a run of at least a minute between them.
     pub crashes: u32,
@@ -130,7 +127,6 @@ pub struct CrashWarning {
 
 /// A public port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct PortStatus {
     /// The port on which the container listens.
     pub container_port: u16,
@@ -144,7 +140,6 @@ pub struct PortStatus {
 
 /// One container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ReplicaStatus {
     /// Number within the service, from 0.
     pub index: u32,
@@ -162,7 +157,6 @@ pub struct ReplicaStatus {
 
 /// A container's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ReplicaState {
     /// Created, not started.
@@ -179,7 +173,6 @@ pub enum ReplicaState {
 
 /// How a process ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LastExit {
     /// Exit code; 128 + signal when killed.
     pub code: i64,
@@ -191,7 +184,6 @@ pub struct LastExit {
 
 /// A warning that the paid time ends soon.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct MoneyWarning {
     /// The threshold that was passed: 24, 6 or 1 hours.
     pub hours: u32,

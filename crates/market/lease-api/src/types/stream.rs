@@ -4,12 +4,12 @@ use serde::{Deserialize, Serialize};
 
 /// Selects the log lines of a lease.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct LogQuery {
     /// The service whose lines are sent; all services when absent.
     pub service: Option<String>,
     /// Also send new lines as they are written.
-    #[cfg_attr(test, param(value_type = Option<bool>))]
+    #[cfg_attr(test, schemars(with = "Option<bool>"))]
     pub follow: bool,
     /// Only this number of last lines of each replica, at most 100,000.
     pub tail: Option<u32>,
@@ -19,7 +19,6 @@ pub struct LogQuery {
 
 /// Standard output or standard error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum OutputKind {
     /// Standard output.
@@ -30,7 +29,6 @@ pub enum OutputKind {
 
 /// A line that a container wrote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LogLine {
     /// When the line was written, in milliseconds since 1970.
     pub at_ms: u64,
@@ -46,10 +44,10 @@ pub struct LogLine {
 
 /// Selects the events of a lease.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct EventQuery {
     /// Also send new events as they happen.
-    #[cfg_attr(test, param(value_type = Option<bool>))]
+    #[cfg_attr(test, schemars(with = "Option<bool>"))]
     pub follow: bool,
     /// Only events after this sequence number, so that a client can continue where it stopped.
     pub after: Option<u64>,
@@ -57,7 +55,6 @@ pub struct EventQuery {
 
 /// Something that happened to a lease.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LeaseEvent {
     /// Sequence number, which grows with every event of this provider.
     pub sequence: u64,
@@ -75,7 +72,7 @@ pub struct LeaseEvent {
 
 /// A file or directory in a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FilePath {
     /// Name of the service that the replica belongs to.
     pub service: String,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// One file that is uploaded.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FileUpload {
     /// Name of the service that the replica belongs to.
     pub service: String,
@@ -23,13 +23,13 @@ pub struct FileUpload {
     /// The file's modification time, in seconds since 1970.
     pub modified: u64,
     /// The position of the body's first byte: 0, or what the provider has answered.
-    #[cfg_attr(test, param(value_type = Option<u64>))]
+    #[cfg_attr(test, schemars(with = "Option<u64>"))]
     pub offset: u64,
 }
 
 /// How far an upload has come.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UploadState {
     /// The byte offset at which the upload continues; `null` if the image lacks the programs for that, so that the file
     /// has to come in an archive.
@@ -42,7 +42,7 @@ pub struct UploadState {
 
 /// What the receiver of an archive has already.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DownloadRequest {
     /// Numbers of bytes by path in the archive. The content of such a file is the SHA-256 of so many of its first
@@ -57,7 +57,7 @@ impl DownloadRequest {
 
 /// A TCP port of a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ReplicaPort {
     /// Name of the service that the replica belongs to.
     pub service: String,

@@ -17,7 +17,7 @@ pub fn restore_source<'a>(services: impl IntoIterator<Item = &'a Service>) -> Op
 
 /// One persistent volume of one replica. As text it is its folder in a snapshot, such as `db/0/data`.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ReplicaVolume {
     /// Name of the service.
     pub service: String,

@@ -383,3 +383,14 @@ async fn silent_connections_are_closed() {
     let read = timeout(Limits::default().header_timeout, silent.read(&mut buffer)).await.unwrap();
     assert_matches!(read, Ok(0) | Err(_));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_that_is_silent_after_its_handshake_is_closed() {
+    let world = World::with_limits(Limits { header_timeout: Duration::from_secs(3), ..Limits::default() });
+    let config = iono_identity::client_config(vec![world.pin], None).unwrap();
+    let connector = tokio_rustls::TlsConnector::from(std::sync::Arc::new(config));
+    let socket = tokio::net::TcpStream::connect(&world.endpoint).await.unwrap();
+    let mut silent = connector.connect("localhost".try_into().unwrap(), socket).await.unwrap();
+    let read = timeout(TEST_TIMEOUT, silent.read(&mut [0; 16])).await.unwrap();
+    assert_matches!(read, Ok(0) | Err(_));
+}

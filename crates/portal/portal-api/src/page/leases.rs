@@ -5,9 +5,8 @@ use std::sync::Arc;
 use axum::extract::Path;
 use axum::routing::get;
 use axum::{Json, Router};
-use futures::TryStreamExt as _;
 use iono_client::Amount;
-use iono_client::lease::{LeaseDetails, LeaseSummary, LeaseUsage, OrderDetails, Status};
+use iono_client::lease::{LeaseDetails, LeaseSummary, OrderDetails, Status};
 use iono_client::leases::existing_lease;
 use iono_client::providers::Provider;
 use iono_health::Finding;
@@ -25,9 +24,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
         .route("/api/leases", get(list))
         .route("/api/leases/{lease}", get(status))
         .route("/api/leases/{lease}/facts", get(facts))
-        .route("/api/leases/{lease}/stats", get(stats))
         .route("/api/leases/{lease}/logs", get(logs::read))
-        .route("/api/leases/{lease}/events", get(logs::events))
         .route("/api/leases/{lease}/shell", get(shell::open))
 }
 
@@ -105,9 +102,4 @@ async fn facts(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<Lease
         region: Provider::load(client.chain(), words.provider).await?.region().to_string(),
         hour_with_fee: tokens.by_id(words.token)?.amount(hour_with_fee),
     }))
-}
-
-async fn stats(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<LeaseUsage> {
-    let first = client.lease(lease).usage().await?.try_next().await?;
-    Ok(Json(first.unwrap_or(LeaseUsage { lease, replicas: Vec::new() })))
 }

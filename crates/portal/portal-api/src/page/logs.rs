@@ -1,17 +1,16 @@
-//! A lease's log for the page: one JSON document a line, as it comes. Also its events.
+//! A lease's log for the page: one JSON document a line, as it comes.
 
-use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::extract::{Path, Query};
 use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
-use futures::{StreamExt as _, TryStreamExt as _};
+use futures::StreamExt as _;
 use iono_client::Result;
-use iono_lease_api::{LeaseEvent, LogLine, LogQuery};
+use iono_lease_api::{LogLine, LogQuery};
 use serde::Deserialize;
 
 use super::portal::Tenant;
-use crate::handler_error::{Answered, HandlerError};
+use crate::handler_error::HandlerError;
 
 #[derive(Deserialize)]
 pub(super) struct Wanted {
@@ -31,12 +30,6 @@ pub(super) async fn read(
     let lines = client.lease(lease).logs(&query).await?;
     let body = Body::from_stream(lines.map(|line| line.map(|line| document(&line))));
     Ok(([(header::CONTENT_TYPE, "application/x-ndjson")], body).into_response())
-}
-
-/// What happened to the lease's containers, oldest first.
-pub(super) async fn events(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<Vec<LeaseEvent>> {
-    let events = client.lease(lease).events().await?;
-    Ok(Json(events.try_collect().await?))
 }
 
 fn document(line: &LogLine) -> Bytes {

@@ -11,7 +11,7 @@ use iono_bindings::{IRatings, Stage};
 use iono_client::Result;
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::cpu_speeds::CpuSpeed;
-use iono_client::market::{Listing, ManifestCheck, Market, MarketQuery, Quote, QuoteOptions};
+use iono_client::market::{Listing, ManifestCheck, Quote, QuoteOptions};
 use iono_client::measurements::Measurements;
 use iono_client::offers::{self, ProviderOffer};
 use iono_client::order::Price;
@@ -31,7 +31,6 @@ const FIRST_PROVIDERS: u32 = 10;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()
-        .route("/api/market", get(market))
         .route("/api/market/first", get(first_providers))
         .route("/api/providers/{provider}", get(details))
         .route("/api/providers/{provider}/checks", get(checks))
@@ -80,10 +79,6 @@ impl From<Challenge> for ProviderCheck {
         };
         Self { time, result, missing, response_ms, download_mbps, upload_mbps }
     }
-}
-
-async fn market(Reader(client): Reader) -> Answered<Market> {
-    Ok(Json(Box::pin(client.market(&MarketQuery::default())).await?))
 }
 
 async fn first_providers(Reader(client): Reader) -> Answered<FirstProviders> {

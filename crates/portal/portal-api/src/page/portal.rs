@@ -57,6 +57,15 @@ impl Portal {
         }
     }
 
+    /// The operations of the key of `iono`, if the portal has that key.
+    pub(super) fn operations(&self) -> Result<Arc<Operations>> {
+        let key = self.key.as_ref().ok_or_else(|| {
+            Error::new(ErrorKind::Setup, "this needs the key of `iono`")
+                .hint("start the portal with `iono portal --limit 20`")
+        })?;
+        Ok(Arc::clone(&key.operations))
+    }
+
     /// A client that cannot sign.
     pub(super) async fn reader(&self, address: Address) -> Result<Client> {
         self.machine
@@ -111,10 +120,6 @@ impl FromRequestParts<Arc<Portal>> for WithKey {
     type Rejection = HandlerError;
 
     async fn from_request_parts(_: &mut Parts, portal: &Arc<Portal>) -> Result<Self, HandlerError> {
-        let key = portal.key.as_ref().ok_or_else(|| {
-            Error::new(ErrorKind::Setup, "this needs the key of `iono`")
-                .hint("start the portal with `iono portal --limit 20`")
-        })?;
-        Ok(Self(Arc::clone(&key.operations)))
+        Ok(Self(portal.operations()?))
     }
 }

@@ -13,14 +13,13 @@ use iono_client::Client;
 use iono_client::chain::RpcCost;
 use iono_client::funds::{Balances, EscrowWallet};
 use iono_manifest::MAX_FILE_BYTES;
-use iono_operations::Spending;
 use schemars::JsonSchema;
 use serde::Serialize;
 use url::Url;
 
 use super::portal::{Portal, Reader, WithKey};
 use super::{
-    business, commands, costs, economy, history, leases, market, network, overview, runs, services,
+    business, commands, costs, economy, history, leases, market, network, overview, rest_reads, runs,
     spending_keys, templates,
 };
 use crate::handler_error::Answered;
@@ -51,7 +50,7 @@ pub(super) fn api(portal: Portal) -> Router {
     router
         .route("/api/info", get(info))
         .route("/api/account", get(account))
-        .route("/api/spending", get(spending))
+        .route("/api/service-gas", get(service_gas))
         .merge(business::routes())
         .merge(commands::routes())
         .merge(costs::routes())
@@ -61,8 +60,8 @@ pub(super) fn api(portal: Portal) -> Router {
         .merge(market::routes())
         .merge(network::routes())
         .merge(overview::routes())
+        .merge(rest_reads::routes())
         .merge(runs::routes())
-        .merge(services::routes())
         .merge(spending_keys::routes())
         .merge(templates::routes())
         // A manifest with its attachments, in Base64.
@@ -144,6 +143,8 @@ async fn read_funds(client: Client) -> iono_client::Result<Funds> {
     Ok(Funds { account, wallets })
 }
 
-async fn spending(WithKey(operations): WithKey) -> Json<Spending> {
-    Json(operations.spending())
+/// The most that the controller of a new service gets for gas, with its unit. It is `None` where a sponsor pays.
+async fn service_gas(WithKey(operations): WithKey) -> Answered<Option<String>> {
+    let usual = operations.client().gas_funder().await?.usual();
+    Ok(Json((!usual.is_zero()).then(|| usual.to_string())))
 }

@@ -1,18 +1,18 @@
 //! Generates `portal/schemas.json` from the types of the server's answers. `tools/sdk` makes the page's types of it.
 
 use iono_client::{Error, governance, lease, licenses, light_nodes, market, rewards, staking, subnets};
+use iono_http::openapi::schema_settings;
 use serde_json::{Map, Value};
 
 use super::{
     business, economy, functions, history, job, leases, overview, routes, runs, spending_keys, storage,
     storage_keys, vpn,
 };
-use crate::schemas::{definitions, generator_of_answers};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../portal/schemas.json");
 
 fn schemas_of_answers() -> Map<String, Value> {
-    let mut generator = generator_of_answers();
+    let mut generator = schema_settings().for_serialize().into_generator();
     generator.subschema_for::<Error>();
     generator.subschema_for::<routes::Info>();
     generator.subschema_for::<routes::Funds>();
@@ -63,7 +63,7 @@ fn schemas_of_answers() -> Map<String, Value> {
     generator.subschema_for::<iono_vpn::LocatedExit>();
     generator.subschema_for::<iono_vpn::PassReport>();
     generator.subschema_for::<vpn::ShownProfile>();
-    definitions(&mut generator)
+    generator.take_definitions(true)
 }
 
 /// The page takes the types that REST has too from the TypeScript package.

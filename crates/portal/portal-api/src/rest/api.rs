@@ -5,12 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::Router;
 use axum::extract::{FromRequestParts as _, RawPathParams, Request};
+use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{MethodFilter, on};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use iono_client::{Error, ErrorKind, Result};
+use iono_client::{Client, Error, ErrorKind, Result};
+use iono_http::ErrorResponse;
 use iono_operations::{Operations, error_with_field_names};
 use serde_json::Value;
 use tracing::{Instrument as _, Span};
@@ -19,22 +21,29 @@ use super::answer::Answer;
 use super::description::Description;
 use super::input::{Incoming, Input};
 use super::repeats::{Repeatable, Repeats};
-use crate::handler_error::HandlerError;
+use crate::handler_error::{HandlerError, error_response};
 
 const MAX_BODY_BYTES: usize = 32 << 20;
 
 /// The id that the next request has in the log.
 static NEXT_REQUEST_ID: AtomicU64 = AtomicU64::new(1);
 
-type Handler =
-    dyn Fn(Arc<Operations>, &Incoming) -> Result<BoxFuture<'static, Result<Response>>> + Send + Sync;
+type Handler = dyn Fn(Account, &Incoming) -> Result<BoxFuture<'static, Result<Response>>> + Send + Sync;
+
+/// The account for which a request is answered.
+pub(crate) struct Account {
+    pub(crate) client: Client,
+    /// The operations of the account's key, or the reason why the server does not have that key.
+    pub(crate) operations: Result<Arc<Operations>>,
+}
 
 #[derive(Default)]
 pub(super) struct Api {
     routes: Vec<Route>,
 }
 
-struct Route {
+/// A request with its description and its handler.
+pub(crate) struct Route {
     method: Method,
     path: &'static str,
     id: &'static str,
@@ -56,16 +65,49 @@ impl Api {
         A: Answer,
         Work: Future<Output = Result<A>> + Send + 'static,
     {
-        let (method, path) = line;
+        self.add_route(line, id, summary, move |account, input| Ok(handle(account.operations?, input)));
+    }
+
+    /// Adds a request that needs no key, so that the portal can also answer it for a browser's wallet.
+    pub(super) fn add_keyless<I, A, Work>(
+        &mut self,
+        line: (Method, &'static str),
+        id: &'static str,
+        summary: &'static str,
+        handle: fn(Client, I) -> Work,
+    ) where
+        I: Input + 'static,
+        A: Answer,
+        Work: Future<Output = Result<A>> + Send + 'static,
+    {
+        self.add_route(line, id, summary, move |account, input| Ok(handle(account.client, input)));
+    }
+
+    fn add_route<I, A, Work>(
+        &mut self,
+        (method, path): (Method, &'static str),
+        id: &'static str,
+        summary: &'static str,
+        start: impl Fn(Account, I) -> Result<Work> + Send + Sync + 'static,
+    ) where
+        I: Input + 'static,
+        A: Answer,
+        Work: Future<Output = Result<A>> + Send + 'static,
+    {
         let describe = |description: &mut Description| {
             I::describe(description);
             A::describe(description);
         };
-        let handler = move |operations, request: &Incoming| {
-            let work = handle(operations, I::read(request)?);
+        let handler = move |account, request: &Incoming| {
+            let work = start(account, I::read(request)?)?;
             Ok(work.map(|answer| answer?.respond()).boxed())
         };
         self.routes.push(Route { method, path, id, summary, describe, handler: Box::new(handler) });
+    }
+
+    /// The requests that change nothing.
+    pub(super) fn into_reads(self) -> impl Iterator<Item = Route> {
+        self.routes.into_iter().filter(|route| route.method == Method::GET)
     }
 
     pub(super) fn description(&self) -> Value {
@@ -94,6 +136,20 @@ impl Api {
     }
 }
 
+impl Route {
+    /// The pattern of the path after its `/v1`.
+    pub(crate) fn unversioned_path(&self) -> &'static str {
+        self.path.trim_start_matches("/v1")
+    }
+
+    /// Answers a request that changes nothing.
+    pub(crate) async fn read(&self, account: Account, request: Request) -> Result<Response, HandlerError> {
+        let (_, incoming) = receive(request).await?;
+        let work = (self.handler)(account, &incoming)?;
+        Ok(work.await?)
+    }
+}
+
 /// A route with all that it needs to answer.
 struct Served {
     route: Route,
@@ -109,22 +165,16 @@ impl Served {
     }
 
     async fn answer(self: Arc<Self>, request: Request) -> Result<Response, HandlerError> {
-        let (mut head, body) = request.into_parts();
-        let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
-        let parameters = parameters.map_err(|error| Error::new(ErrorKind::Usage, error.body_text()))?;
-        let incoming = Incoming {
-            uri: head.uri.clone(),
-            path_parameters: parameters
-                .iter()
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .collect(),
-            body: axum::body::to_bytes(body, MAX_BODY_BYTES).await.map_err(|_| too_large())?,
+        let account = Account {
+            client: self.operations.client().clone(),
+            operations: Ok(Arc::clone(&self.operations)),
         };
-        let work = (self.route.handler)(Arc::clone(&self.operations), &incoming)?;
         if self.route.method == Method::GET {
-            return Ok(work.await?);
+            return self.route.read(account, request).await;
         }
 
+        let (head, incoming) = receive(request).await?;
+        let work = (self.route.handler)(account, &incoming)?;
         let repeatable = Repeatable::of(&head, &incoming.body)?;
         let repeats = Arc::clone(&self.repeats);
         let work = work.map(|response| {
@@ -141,8 +191,21 @@ impl Served {
     }
 }
 
-fn too_large() -> HandlerError {
+/// Reads a request to its end.
+async fn receive(request: Request) -> Result<(Parts, Incoming), HandlerError> {
+    let (mut head, body) = request.into_parts();
+    let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
+    let parameters = parameters.map_err(|error| Error::new(ErrorKind::Usage, error.body_text()))?;
+    let incoming = Incoming {
+        uri: head.uri.clone(),
+        path_parameters: parameters.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+        body: axum::body::to_bytes(body, MAX_BODY_BYTES).await.map_err(|_| too_large())?,
+    };
+    Ok((head, incoming))
+}
+
+fn too_large() -> ErrorResponse {
     let error = Error::new(ErrorKind::Usage, "the request is larger than 32 MiB, or has broken off")
         .hint("a server with --folder takes larger files by their paths");
-    HandlerError::new(StatusCode::PAYLOAD_TOO_LARGE, error)
+    error_response(StatusCode::PAYLOAD_TOO_LARGE, error)
 }

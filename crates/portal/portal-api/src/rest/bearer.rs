@@ -9,7 +9,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use iono_client::{Error, ErrorKind, Result, files};
 
-use crate::handler_error::HandlerError;
+use crate::handler_error::error_response;
 
 const MIN_TOKEN_BYTES: usize = 16;
 
@@ -57,5 +57,5 @@ pub(super) async fn authorise(State(token): State<BearerToken>, request: Request
     let error = Error::new(ErrorKind::Setup, "the token is missing or wrong")
         .hint("send `Authorization: Bearer` with that of IONO_HOME/serve/token");
     let challenge = [(header::WWW_AUTHENTICATE, "Bearer")];
-    (challenge, HandlerError::new(StatusCode::UNAUTHORIZED, error)).into_response()
+    (challenge, error_response(StatusCode::UNAUTHORIZED, error)).into_response()
 }

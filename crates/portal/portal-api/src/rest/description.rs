@@ -1,12 +1,11 @@
 //! Writes the OpenAPI document, from the types of the requests and their answers.
 
 use axum::http::{Method, StatusCode};
-use schemars::generate::SchemaSettings;
+use iono_http::openapi::{binary_schema, query_parameters, schema_settings};
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
 use crate::handler_error::ErrorDocument;
-use crate::schemas::{definitions, generator_of_answers};
 
 /// The header that makes a repeated request harmless.
 pub(super) const KEY_HEADER: &str = "Idempotency-Key";
@@ -23,9 +22,9 @@ pub(super) struct Description {
 
 impl Description {
     pub(super) fn new() -> Self {
-        let answers = generator_of_answers();
+        let answers = schema_settings().for_serialize().into_generator();
         // A field with a default is optional in a request, and always there in an answer.
-        let requests = SchemaSettings::clone(answers.settings()).for_deserialize().into_generator();
+        let requests = schema_settings().for_deserialize().into_generator();
         Self { requests, answers, paths: Map::new(), operation: Value::Null }
     }
 
@@ -62,24 +61,8 @@ impl Description {
 
     /// Describes a query, in which each field of `T` is a parameter.
     pub(super) fn query<T: JsonSchema>(&mut self) {
-        let object = T::json_schema(&mut self.requests).to_value();
-        let required = object["required"].as_array().cloned().unwrap_or_default();
-        for (name, field) in object["properties"].as_object().into_iter().flatten() {
-            let mut schema = field.clone();
-            // A query has no `null`: a parameter is left out instead.
-            if let Some(kind) = field["type"].as_array().and_then(|kinds| kinds.first()) {
-                schema["type"] = kind.clone();
-            }
-            if let Some(keywords) = schema.as_object_mut() {
-                keywords.retain(|keyword, value| keyword != "description" && !value.is_null());
-            }
-            self.add_parameter(json!({
-                "name": name,
-                "in": "query",
-                "required": required.iter().any(|other| other == name),
-                "description": field["description"],
-                "schema": schema,
-            }));
+        for parameter in query_parameters::<T>(&mut self.requests) {
+            self.add_parameter(parameter);
         }
     }
 
@@ -129,8 +112,8 @@ impl Description {
             "description": "Any text that only this request has. For a day, its repetitions get the first answer.",
             "schema": {"type": "string", "pattern": format!("^[!-~]{{1,{MAX_KEY_BYTES}}}$")},
         });
-        let mut schemas = definitions(&mut self.answers);
-        for (name, schema) in definitions(&mut self.requests) {
+        let mut schemas = self.answers.take_definitions(true);
+        for (name, schema) in self.requests.take_definitions(true) {
             let other = schemas.insert(name.clone(), schema);
             assert!(other.is_none(), "a request and an answer both have a type {name}");
         }
@@ -155,5 +138,5 @@ impl Description {
 }
 
 fn binary_content() -> Value {
-    json!({"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}})
+    json!({"application/octet-stream": {"schema": binary_schema()}})
 }

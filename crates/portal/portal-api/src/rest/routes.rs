@@ -7,6 +7,7 @@ mod snapshots;
 
 use axum::http::Method;
 use iono_jobs::Template;
+use iono_operations::MarketFilter;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -33,11 +34,11 @@ pub(super) fn all() -> Api {
 }
 
 fn add_market_and_money(api: &mut Api) {
-    api.add(
+    api.add_keyless(
         (Method::GET, "/v1/market"),
         "getMarket",
         "Providers, their free capacity, and prices",
-        |operations, Query(filter)| async move { operations.market(filter).await.map(Json) },
+        |client, Query::<MarketFilter>(filter)| async move { filter.read(&client).await.map(Json) },
     );
     api.add(
         (Method::GET, "/v1/templates"),

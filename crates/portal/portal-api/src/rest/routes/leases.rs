@@ -1,6 +1,7 @@
 //! The requests about leases.
 
 use axum::http::Method;
+use iono_operations::{lease_events, lease_usage};
 
 use super::Listing;
 use crate::rest::answer::{Binary, Json, Lines};
@@ -97,11 +98,11 @@ fn add_changes(api: &mut Api) {
 }
 
 fn add_reports(api: &mut Api) {
-    api.add(
+    api.add_keyless(
         (Method::GET, "/v1/leases/{lease}/stats"),
         "getLeaseStats",
         "The resources in use",
-        |operations, Lease(lease)| async move { operations.lease_usage(lease).await.map(Json) },
+        |client, Lease(lease)| async move { lease_usage(&client, lease).await.map(Json) },
     );
     api.add(
         (Method::GET, "/v1/leases/{lease}/logs"),
@@ -119,11 +120,11 @@ fn add_reports(api: &mut Api) {
             operations.follow_lease_log(lease, options).await.map(Lines)
         },
     );
-    api.add(
+    api.add_keyless(
         (Method::GET, "/v1/leases/{lease}/events"),
         "getLeaseEvents",
         "What has happened to the containers",
-        |operations, Lease(lease)| async move { operations.lease_events(lease).await.map(Json) },
+        |client, Lease(lease)| async move { lease_events(&client, lease).await.map(Json) },
     );
     api.add(
         (Method::GET, "/v1/leases/{lease}/events/stream"),
