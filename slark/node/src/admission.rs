@@ -13,10 +13,11 @@ use axum::body::{Bytes, HttpBody as _};
 use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use iono_challenge::{RequestSignature, Route};
+use iono_http::ErrorResponse;
 use iono_net::client_of;
 
+use crate::api_error;
 use crate::calendar::now;
-use crate::handler_error::HandlerError;
 use crate::node::Node;
 use crate::slot::{ActiveSlot, Use};
 
@@ -38,14 +39,14 @@ pub(crate) struct Caller {
 
 impl Caller {
     /// Checks the head of a request; `None` if it has no signature.
-    pub(crate) fn of(node: &Node, request: &Request) -> Result<Option<Self>, HandlerError> {
+    pub(crate) fn of(node: &Node, request: &Request) -> Result<Option<Self>, ErrorResponse> {
         let Some(header) = request.headers().get(RequestSignature::HEADER) else { return Ok(None) };
         let signed = header.to_str().ok().and_then(RequestSignature::parse);
         let signed =
             signed.ok_or_else(|| unauthorised("the signature in the request's head is malformed"))?;
         let slot = node.slots.find(signed.slot, signed.seed)?;
-        let member = slot.set.member(signed.sender).ok_or_else(HandlerError::not_member)?;
-        let receiver = node.number().ok_or_else(HandlerError::unknown_slot)?;
+        let member = slot.set.member(signed.sender).ok_or_else(api_error::not_member)?;
+        let receiver = node.number().ok_or_else(api_error::unknown_slot)?;
         // The signature covers the receiver and the path, so that an operator cannot replay a request that it has
         // received to another one.
         let route = Route { domain: &node.deployment.domain, receiver, path: request.uri().path() };
@@ -56,16 +57,16 @@ impl Caller {
     }
 
     /// [`Caller::of`] for routes that need the signature.
-    pub(crate) fn required(node: &Node, request: &Request) -> Result<Self, HandlerError> {
+    pub(crate) fn required(node: &Node, request: &Request) -> Result<Self, ErrorResponse> {
         Self::of(node, request)?.ok_or_else(|| unauthorised("only operators may ask this: sign the request"))
     }
 
     /// Counts a request of a kind that the caller may make only a few times.
-    pub(crate) fn spend(&self, what: Use) -> Result<(), HandlerError> {
+    pub(crate) fn spend(&self, what: Use) -> Result<(), ErrorResponse> {
         if self.slot.spend(self.operator, what) {
             return Ok(());
         }
-        Err(HandlerError::new(
+        Err(api_error::counted(
             StatusCode::TOO_MANY_REQUESTS,
             "too_many",
             "this operator has asked that too often",
@@ -73,7 +74,7 @@ impl Caller {
     }
 
     /// Reads the body that the caller has signed.
-    pub(crate) async fn read(&self, request: Request, limit: usize) -> Result<Bytes, HandlerError> {
+    pub(crate) async fn read(&self, request: Request, limit: usize) -> Result<Bytes, ErrorResponse> {
         self.spend(Use::Upload { turn: self.slot.turn_at(now()) })?;
         let body = read(request, limit).await?;
         if keccak256(&body) == self.body { Ok(body) } else { Err(unauthorised("another body was signed")) }
@@ -85,7 +86,7 @@ pub(crate) async fn read_unsigned(
     node: &Node,
     request: Request,
     needs: fn(&ActiveSlot) -> usize,
-) -> Result<Bytes, HandlerError> {
+) -> Result<Bytes, ErrorResponse> {
     if request.body().size_hint().upper().is_some_and(|length| length <= SHORT_BODY as u64) {
         return read(request, SHORT_BODY).await;
     }
@@ -93,7 +94,7 @@ pub(crate) async fn read_unsigned(
     let mut open = node.slots.all();
     open.retain(|slot| slot.present_turns(now()).is_some() && !is_reported(slot));
     if open.is_empty() {
-        return Err(HandlerError::unknown_slot());
+        return Err(api_error::unknown_slot());
     }
     // From rules 3 on every node signs its requests, so only a slot under earlier rules justifies a long body without a
     // signature.
@@ -103,7 +104,7 @@ pub(crate) async fn read_unsigned(
     let client = peer.map(|ConnectInfo(peer)| client_of(peer.ip()));
     let bodies = &node.limits.unsigned_bodies;
     let busy = || {
-        HandlerError::new(
+        api_error::counted(
             StatusCode::TOO_MANY_REQUESTS,
             "too_many",
             "other long bodies are being read; try again",
@@ -115,9 +116,9 @@ pub(crate) async fn read_unsigned(
 }
 
 /// Reads a body of at most `limit` bytes; nothing of one that says that it is longer.
-pub(crate) async fn read(request: Request, limit: usize) -> Result<Bytes, HandlerError> {
+pub(crate) async fn read(request: Request, limit: usize) -> Result<Bytes, ErrorResponse> {
     let too_long = || {
-        HandlerError::new(
+        api_error::counted(
             StatusCode::PAYLOAD_TOO_LARGE,
             "too_long",
             "longer than the present slots need, or broken off",
@@ -129,11 +130,11 @@ pub(crate) async fn read(request: Request, limit: usize) -> Result<Bytes, Handle
     }
     let read = tokio::time::timeout(READ_TIMEOUT, axum::body::to_bytes(body, limit)).await;
     let body = read.map_err(|_| {
-        HandlerError::new(StatusCode::REQUEST_TIMEOUT, "too_slow", "the body came too slowly")
+        api_error::counted(StatusCode::REQUEST_TIMEOUT, "too_slow", "the body came too slowly")
     })?;
     body.map_err(|_| too_long())
 }
 
-fn unauthorised(message: &str) -> HandlerError {
-    HandlerError::new(StatusCode::UNAUTHORIZED, "not_signed_by_operator", message)
+fn unauthorised(message: &str) -> ErrorResponse {
+    api_error::counted(StatusCode::UNAUTHORIZED, "not_signed_by_operator", message)
 }

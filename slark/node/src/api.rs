@@ -12,12 +12,13 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use iono_bindings::EraSummary;
 use iono_daemon::server::{self, Limits};
+use iono_http::ErrorResponse;
 use iono_telemetry::Shutdown;
 use serde_json::json;
 
 use crate::admission::read;
+use crate::api_error::{self, parse};
 use crate::calendar::now;
-use crate::handler_error::{HandlerError, parse};
 use crate::measurements::{self, Rounds};
 use crate::node::{Node, PROPOSAL_TIMEOUT};
 use crate::proposal::ReportShare;
@@ -41,11 +42,11 @@ pub(crate) fn serve(listen: SocketAddr, node: Arc<Node>, rounds: Rounds, shutdow
 async fn sign_era(
     State(node): State<Arc<Node>>,
     request: Request,
-) -> Result<Json<ReportShare>, HandlerError> {
+) -> Result<Json<ReportShare>, ErrorResponse> {
     let summary: EraSummary = parse(&read(request, LIMITS.body_bytes).await?)?;
     let due = node.eras.borrow().due.clone().filter(|due| due.records.summary == summary);
     let due = due.ok_or_else(|| {
-        HandlerError::new(
+        api_error::counted(
             StatusCode::NOT_FOUND,
             "unknown_era",
             "this is not the summary of the era that is due here",
@@ -54,10 +55,14 @@ async fn sign_era(
     Ok(Json(ReportShare { signature: due.signature(&node.key).to_bytes().into() }))
 }
 
-async fn latest_era(State(node): State<Arc<Node>>) -> Result<Response, HandlerError> {
+async fn latest_era(State(node): State<Arc<Node>>) -> Result<Response, ErrorResponse> {
     let closed = node.eras.borrow().closed.clone();
     let closed = closed.ok_or_else(|| {
-        HandlerError::new(StatusCode::NOT_FOUND, "unknown_era", "the records of no closed era are known here")
+        api_error::counted(
+            StatusCode::NOT_FOUND,
+            "unknown_era",
+            "the records of no closed era are known here",
+        )
     })?;
     Ok(([(header::CONTENT_TYPE, "application/json")], closed.json.clone()).into_response())
 }
@@ -74,7 +79,7 @@ async fn slot_status(State(node): State<Arc<Node>>, Path(slot): Path<u64>) -> Re
         Some(slot) => Json(slot.status(now())).into_response(),
         None => {
             let message = "only the present slot and the last are here";
-            HandlerError::new(StatusCode::NOT_FOUND, "unknown_slot", message).into_response()
+            api_error::counted(StatusCode::NOT_FOUND, "unknown_slot", message).into_response()
         }
     }
 }

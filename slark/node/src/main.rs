@@ -5,6 +5,7 @@
 mod admission;
 mod anchor;
 mod api;
+mod api_error;
 mod args;
 mod ballot;
 mod batch;
@@ -17,7 +18,6 @@ mod endpoint_check;
 mod eras;
 mod fetch;
 mod follow;
-mod handler_error;
 mod init;
 mod journal;
 mod judgement;

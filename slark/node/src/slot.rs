@@ -8,14 +8,15 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use anyhow::{Context as _, Result, ensure};
 use iono_challenge::{Ballot, Domain, MAX_ENTRY_BYTES, Network, SlotPlan};
+use iono_http::ErrorResponse;
 use iono_quorum::{OperatorSet, aggregators};
 use iono_time::Timestamp;
 use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
+use crate::api_error;
 use crate::calendar::{Calendar, SECOND, SlotTimes};
-use crate::handler_error::HandlerError;
 
 /// JSON of a ballot without its entries, and of an entry.
 const BALLOT_BYTES: (usize, usize) = (2_048, MAX_ENTRY_BYTES);
@@ -252,8 +253,8 @@ impl ActiveSlots {
     }
 
     /// The slot, if it has the same seed here.
-    pub(crate) fn find(&self, slot: u64, seed: B256) -> Result<Arc<ActiveSlot>, HandlerError> {
-        self.get(slot).filter(|slot| slot.plan.seed == seed).ok_or_else(HandlerError::unknown_slot)
+    pub(crate) fn find(&self, slot: u64, seed: B256) -> Result<Arc<ActiveSlot>, ErrorResponse> {
+        self.get(slot).filter(|slot| slot.plan.seed == seed).ok_or_else(api_error::unknown_slot)
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<ActiveSlot>> {

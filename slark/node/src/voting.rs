@@ -16,12 +16,13 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use iono_challenge::{Ballot, BallotList};
+use iono_http::ErrorResponse;
 use serde_json::json;
 
 use crate::admission::{Caller, read_unsigned};
+use crate::api_error::{self, parse};
 use crate::calendar::now;
 use crate::fetch::{fetch_ballots, find_omitted};
-use crate::handler_error::{HandlerError, parse};
 use crate::node::Node;
 use crate::proposal::{Proposal, ReportShare};
 use crate::signing::sign_report;
@@ -32,7 +33,7 @@ const NAME_BYTES: usize = 256;
 /// Turns in which a proposal has to name every ballot that a signer can get. Later an author can delay the report no more.
 const COMPLETE_TURNS: u64 = 6;
 
-type Reply<T = Response> = Result<T, HandlerError>;
+type Reply<T = Response> = Result<T, ErrorResponse>;
 
 pub(crate) fn routes() -> Router<Arc<Node>> {
     Router::new()
@@ -55,26 +56,26 @@ async fn receive_compact_ballot(State(node): State<Arc<Node>>, request: Request)
     let caller = Caller::required(&node, &request)?;
     let limit = Ballot::max_compact_bytes(caller.slot.duties(caller.operator).providers);
     let ballot = Ballot::from_compact(&caller.read(request, limit).await?);
-    take_ballot(&node, ballot.ok_or_else(|| HandlerError::bad_body("it is no compact ballot"))?).await
+    take_ballot(&node, ballot.ok_or_else(|| api_error::bad_body("it is no compact ballot"))?).await
 }
 
 async fn take_ballot(node: &Node, ballot: Ballot) -> Reply {
     let slot = node.slots.find(ballot.slot, ballot.seed)?;
-    slot.set.member(ballot.operator).ok_or_else(HandlerError::not_member)?;
+    slot.set.member(ballot.operator).ok_or_else(api_error::not_member)?;
     // The other operators limit the size of a ballot by the seats of its author. They could not fetch a longer one from
     // this node, and so could not sign a report that counts it.
     if ballot.entries.len() > slot.duties(ballot.operator).providers {
-        return Err(HandlerError::bad_body("the ballot has more entries than its operator has providers"));
+        return Err(api_error::bad_body("the ballot has more entries than its operator has providers"));
     }
     let ballot = slot.verify(node.deployment.domain, ballot).await;
     let ballot = ballot
-        .map_err(|error| HandlerError::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
+        .map_err(|error| api_error::counted(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
     tracing::debug!(slot = slot.plan.slot, operator = ballot.operator, "has voted");
     if slot.add_ballot(ballot, slot.turn_at(now())) {
         return Ok((StatusCode::ACCEPTED, Json(json!({ "state": "taken" }))).into_response());
     }
     let message = "the ballots of this turn are counted; the next one counts it";
-    Err(HandlerError::new(StatusCode::CONFLICT, "too_late", message))
+    Err(api_error::counted(StatusCode::CONFLICT, "too_late", message))
 }
 
 async fn send_compact_ballot(
@@ -83,7 +84,7 @@ async fn send_compact_ballot(
     request: Request,
 ) -> Reply<Vec<u8>> {
     let caller = Caller::required(&node, &request)?;
-    let unknown = || HandlerError::new(StatusCode::NOT_FOUND, "unknown_ballot", "this ballot is not here");
+    let unknown = || api_error::counted(StatusCode::NOT_FOUND, "unknown_ballot", "this ballot is not here");
     let ballot = caller.slot.ballot(author).ok_or_else(unknown)?;
     caller.spend(Use::Download { author })?;
     let bytes = ballot.to_compact();
@@ -103,7 +104,7 @@ async fn receive_proposal(State(node): State<Arc<Node>>, request: Request) -> Re
     let proposal: Proposal = parse(&body)?;
     let (slot, domain) = (node.slots.find(proposal.slot, proposal.seed)?, node.deployment.domain);
     if slot.has_rules_3() {
-        return Err(HandlerError::bad_body("from rules 3 on a proposal names its ballots: use /v2/reports"));
+        return Err(api_error::bad_body("from rules 3 on a proposal names its ballots: use /v2/reports"));
     }
     let submitter = slot.set.member(present_submitter(&slot, proposal.turn)?);
     submitter.filter(|member| proposal.is_signed_by(&domain, &member.key)).ok_or_else(not_your_turn)?;
@@ -123,9 +124,7 @@ async fn receive_list(State(node): State<Arc<Node>>, request: Request) -> Reply<
     }
     let are_members = list.ballots.iter().all(|name| slot.set.member(name.operator).is_some());
     if !are_members || !list.ballots.is_sorted_by(|name, next| name.operator < next.operator) {
-        return Err(HandlerError::bad_body(
-            "the ballots must be of members, one of each, sorted by operator",
-        ));
+        return Err(api_error::bad_body("the ballots must be of members, one of each, sorted by operator"));
     }
     // Seats without a ballot lower their operator's accuracy and earnings, so a submitter could harm a rival by leaving
     // out its ballot. The check ends after some turns, so that an author who hands its ballot only to some cannot delay
@@ -134,10 +133,10 @@ async fn receive_list(State(node): State<Arc<Node>>, request: Request) -> Reply<
         && let Some(author) = find_omitted(&node, slot, &list.ballots).await
     {
         let message = format!("operator {author} has a ballot, which you do not count");
-        return Err(HandlerError::new(StatusCode::CONFLICT, "ballot_missing", message));
+        return Err(api_error::counted(StatusCode::CONFLICT, "ballot_missing", message));
     }
     let ballots = fetch_ballots(&node, slot, caller.operator, &list.ballots).await.map_err(|error| {
-        HandlerError::new(StatusCode::SERVICE_UNAVAILABLE, "ballot_unavailable", format!("{error:#}"))
+        api_error::counted(StatusCode::SERVICE_UNAVAILABLE, "ballot_unavailable", format!("{error:#}"))
     })?;
     sign(&node, slot, list.turn, ballots).await
 }
@@ -158,22 +157,22 @@ async fn sign(
     let voters: BTreeSet<u32> = ballots.iter().map(|ballot| ballot.operator).collect();
     if slot.was_delivered(turn) && node.number().is_none_or(|own| !voters.contains(&own)) {
         let message = "you took our ballot, but do not count it";
-        return Err(HandlerError::new(StatusCode::CONFLICT, "ballot_missing", message));
+        return Err(api_error::counted(StatusCode::CONFLICT, "ballot_missing", message));
     }
     // Missing ballots agree with nobody, so a submitter that counted only a few could suppress the results of the slot.
     if !slot.network.has_enough_ballots(&slot.set, &voters) {
         let message =
             "a report needs ballots of more than two thirds of the weight; can others reach your endpoint?";
-        return Err(HandlerError::new(StatusCode::CONFLICT, "too_few_ballots", message));
+        return Err(api_error::counted(StatusCode::CONFLICT, "too_few_ballots", message));
     }
     let signed = sign_report(node, slot, turn, ballots).await.map_err(|error| {
         let error = format!("{error:#}");
         tracing::warn!(slot = slot.plan.slot, turn, error, "not signed");
-        HandlerError::new(StatusCode::CONFLICT, "not_signed", error)
+        api_error::counted(StatusCode::CONFLICT, "not_signed", error)
     })?;
     Ok(Json(ReportShare { signature: signed.signature.to_bytes().into() }))
 }
 
-fn not_your_turn() -> HandlerError {
-    HandlerError::new(StatusCode::FORBIDDEN, "not_your_turn", "another operator may submit the report now")
+fn not_your_turn() -> ErrorResponse {
+    api_error::counted(StatusCode::FORBIDDEN, "not_your_turn", "another operator may submit the report now")
 }

@@ -7,12 +7,13 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::routing::post;
 use axum::{Json, Router};
+use iono_http::ErrorResponse;
 use iono_measurements::Ballot;
 
 use super::round::{Round, Rounds};
 use crate::admission::{Caller, read};
+use crate::api_error::{self, parse};
 use crate::calendar::now;
-use crate::handler_error::{HandlerError, parse};
 use crate::node::Node;
 use crate::proposal::ReportShare;
 
@@ -30,11 +31,14 @@ pub(crate) fn routes(node: Arc<Node>, rounds: Rounds) -> Router {
         .with_state((node, rounds))
 }
 
-async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Result<StatusCode, HandlerError> {
+async fn receive_ballot(
+    State((node, rounds)): Shared,
+    request: Request,
+) -> Result<StatusCode, ErrorResponse> {
     let (round, _) = admit(&node, &rounds, &request)?;
     let ballot: Ballot = parse(&read(request, round.body_limits().0).await?)?;
     let added = tokio::task::spawn_blocking(move || round.add(ballot)).await.map_err(|_| busy())?;
-    added.map_err(|error| HandlerError::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
+    added.map_err(|error| api_error::counted(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
     Ok(StatusCode::ACCEPTED)
 }
 
@@ -43,35 +47,35 @@ async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Resu
 async fn receive_proposal(
     State((node, rounds)): Shared,
     request: Request,
-) -> Result<Json<ReportShare>, HandlerError> {
+) -> Result<Json<ReportShare>, ErrorResponse> {
     let (round, caller) = admit(&node, &rounds, &request)?;
     let mut turns = round.slot.present_turns(now()).into_iter().flatten();
     if !turns.any(|turn| round.slot.submitter(turn) == caller) {
         let message = "another operator may publish the measurements now";
-        return Err(HandlerError::new(StatusCode::FORBIDDEN, "not_your_turn", message));
+        return Err(api_error::counted(StatusCode::FORBIDDEN, "not_your_turn", message));
     }
     let ballots: Vec<Ballot> = parse(&read(request, round.body_limits().1).await?)?;
     let counted = move || round.count(&ballots).map(|report| round.digest(&report));
     let digest = tokio::task::spawn_blocking(counted).await.map_err(|_| busy())?;
     let digest =
-        digest.map_err(|error| HandlerError::new(StatusCode::CONFLICT, "not_signed", error.to_string()))?;
+        digest.map_err(|error| api_error::counted(StatusCode::CONFLICT, "not_signed", error.to_string()))?;
     Ok(Json(ReportShare { signature: node.key.sign(digest.as_slice()).to_bytes().into() }))
 }
 
 /// The round that a member asks about, and that member.
-fn admit(node: &Node, rounds: &Rounds, request: &Request) -> Result<(Arc<Round>, u32), HandlerError> {
+fn admit(node: &Node, rounds: &Rounds, request: &Request) -> Result<(Arc<Round>, u32), ErrorResponse> {
     let caller = Caller::required(node, request)?;
-    let round = rounds.get(caller.slot.plan.slot).ok_or_else(HandlerError::unknown_slot)?;
+    let round = rounds.get(caller.slot.plan.slot).ok_or_else(api_error::unknown_slot)?;
     if round.count_request(caller.operator) {
         return Ok((round, caller.operator));
     }
-    Err(HandlerError::new(
+    Err(api_error::counted(
         StatusCode::FORBIDDEN,
         "too_many",
         "this operator has asked too often about this slot",
     ))
 }
 
-fn busy() -> HandlerError {
-    HandlerError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", "try again")
+fn busy() -> ErrorResponse {
+    api_error::counted(StatusCode::SERVICE_UNAVAILABLE, "busy", "try again")
 }
