@@ -4,6 +4,14 @@ use alloy::primitives::{Address, B256, U256};
 use alloy::providers::Provider as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, ProviderRecord};
+use iono_client::token::Tokens;
+use iono_identity::{Pin, ServerIdentity};
+use iono_matching::eligibility::MachineKind;
+use iono_primitives::money::format_decimal;
+use iono_primitives::{Attributes, ProviderId, Region, Resources, TokenId};
+use iono_time::Timestamp;
+
+use crate::{pins, tokens};
 use iono_host::bid_decision::eligible;
 use iono_host::capacity::MachineOffer;
 use iono_host::clock_skew::clock_problem;
@@ -12,14 +20,6 @@ use iono_host::machine::MachineInspection;
 use iono_host::market::reader::ChainReader;
 use iono_host::pricing::conversion::describe_own_price;
 use iono_host::program::checks::{CheckResult, failed, passed};
-use iono_identity::{Pin, ServerIdentity};
-use iono_matching::eligibility::MachineKind;
-use iono_primitives::money::format_decimal;
-use iono_primitives::{Attributes, ProviderId, Region, Resources, TokenId};
-use iono_reader::token::Tokens;
-use iono_time::unix_now;
-
-use crate::{pins, tokens};
 
 /// Balance that the hot key should have, in wei: enough for some hundred leases.
 const MIN_GAS_BALANCE: u64 = 10_000_000_000_000_000;
@@ -42,12 +42,12 @@ pub(super) async fn chain(
         Ok(id) => failed("chain", format!("the RPC serves chain {id}, the address book is for {chain_id}")),
         Err(error) => failed("chain", error.to_string()),
     });
-    let now = unix_now();
-    checks.push(match clock_problem(now, head.timestamp, config.bidding.max_clock_skew.0) {
+    let now = Timestamp::now();
+    checks.push(match clock_problem(now, head.time(), config.bidding.max_clock_skew.0) {
         Some(problem) => failed("clock", problem),
         None => passed(
             "clock",
-            format!("this machine and the chain are {} s apart", now.abs_diff(head.timestamp)),
+            format!("this machine and the chain are {} s apart", now.abs_diff(head.time()).as_secs()),
         ),
     });
     let Some(hot) = hot else { return };
