@@ -4,14 +4,6 @@ use alloy::primitives::{Address, B256, U256};
 use alloy::providers::Provider as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, ProviderRecord};
-use iono_client::token::Tokens;
-use iono_identity::{Pin, ServerIdentity};
-use iono_matching::eligibility::MachineKind;
-use iono_primitives::money::format_decimal;
-use iono_primitives::{Attributes, ProviderId, Region, Resources, TokenId};
-use iono_time::Timestamp;
-
-use crate::{pins, tokens};
 use iono_host::bid_decision::eligible;
 use iono_host::capacity::MachineOffer;
 use iono_host::clock_skew::clock_problem;
@@ -20,6 +12,14 @@ use iono_host::machine::MachineInspection;
 use iono_host::market::reader::ChainReader;
 use iono_host::pricing::conversion::describe_own_price;
 use iono_host::program::checks::{CheckResult, failed, passed};
+use iono_identity::{Pin, ServerIdentity};
+use iono_matching::eligibility::MachineKind;
+use iono_primitives::money::format_decimal;
+use iono_primitives::{Attributes, ProviderId, Region, Resources, TokenId};
+use iono_reader::token::Tokens;
+use iono_time::Timestamp;
+
+use crate::{pins, tokens};
 
 /// Balance that the hot key should have, in wei: enough for some hundred leases.
 const MIN_GAS_BALANCE: u64 = 10_000_000_000_000_000;
