@@ -1,4 +1,8 @@
 //! What an era mints; the same results as `EraBudgets.sol` below SPON's cap.
+//!
+//! An era's emission is split into a budget for each of three *classes* of rewards, and a part for the foundation. Each
+//! provider and license has one *record* in an era. The *keepers*, who send the era's closing and its records to the
+//! chain, get a *tip* for each out of the licenses' budget.
 
 use iono_bindings::EraRules;
 
@@ -6,7 +10,7 @@ use crate::math::{BP, mul_div};
 
 /// The most budgets that a class without any work carries over to the next era, as in `EraBudgets.sol`.
 const MAX_CARRIED_BUDGETS: u128 = 7;
-/// A tip is at most a thousandth of the licenses' budget, and all of an era are at most a tenth.
+/// A tip is at most a thousandth of the licenses' budget, and all tips of an era together are at most a tenth of it.
 const TIP_DIVISOR: u128 = 1_000;
 const ALL_TIPS_DIVISOR: u128 = 10;
 
@@ -24,14 +28,15 @@ pub enum Class {
 /// What an era pays, by class.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Funds {
-    /// For each class, the sum over the era's records.
+    /// For each class, the sum over the era's records: of the rewards before the budget's limit, or for licenses of
+    /// their work.
     pub totals: [u128; 3],
     /// For each class, the amount that its records share.
     pub funds: [u128; 3],
 }
 
 impl Funds {
-    /// What a part of a class's total gets.
+    /// The reward of a record that has contributed `part` to its class's total.
     #[must_use]
     pub fn scale(&self, class: Class, part: u128) -> u128 {
         match self.totals[class as usize] {

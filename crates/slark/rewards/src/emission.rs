@@ -1,4 +1,7 @@
-//! The emission schedules of the papers, as steps by era (ST-10, ST-12, SB-5, SS-15).
+//! Ready-made schedules of *emission*, the SPON that an era may mint for rewards. They come from the white papers whose
+//! features this project builds, such as STASpace's and Spacebook's (ST-10, ST-12, SB-5, SS-15).
+//!
+//! The contracts store a schedule as *steps*: each has an era, and the emission of every era from that one on.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +28,8 @@ const STASPACE: [(u64, [u64; 3]); 11] = [
     (2_000, [100, 70, 30]),
 ];
 const CAP: u128 = 1_000_000_000 * SPON;
-/// Each year can take two of a schedule's 64 steps.
+/// The years of the inflation schedule. A schedule has at most 64 steps, and a year can take two: one for the era in
+/// which it begins, and one for its whole eras.
 const INFLATION_YEARS: u32 = 30;
 /// 45% of SPON's cap.
 const SPACEBOOK_POOL: u128 = 450_000_000 * SPON;
@@ -37,9 +41,10 @@ pub enum Preset {
     Weekly,
     /// 48 million SPON in eleven periods of together 5.7 years.
     Staspace,
-    /// 450 million SPON in ten years; each year has a tenth of the first less than the one before.
+    /// 450 million SPON in ten years; the years get 10, 9, … 1 parts of 55.
     Spacebook,
-    /// Year y has 11% ÷ (1 + ln y) of the supply that the years before would have made of these wei, up to SPON's cap.
+    /// Year y emits 11% ÷ (1 + ln y) of the supply, up to SPON's cap. The supply begins at this many wei, and grows by
+    /// each year's emission.
     Inflation(u128),
 }
 
@@ -60,6 +65,8 @@ impl Preset {
             Self::Spacebook => (1..=10).rev().map(|weight| (YEAR, SPACEBOOK_POOL * weight / 55)).collect(),
             Self::Inflation(supply) => inflation(supply).map(|emission| (YEAR, emission)).collect(),
         };
+
+        // The emission can change only in the era in which a period ends, and in the one after it.
         let (mut changes, mut end) = (BTreeSet::from([0]), 0);
         for (length, _) in &periods {
             end += length;
@@ -74,8 +81,9 @@ impl Preset {
         steps
     }
 
-    /// The split in each of its periods; none if that of the rules counts. The miner's part goes to liveness, bonus and
-    /// licenses as 6 : 2 : 1, the stakers' to liveness, and the developers' to the foundation.
+    /// How the emission is split in each of its periods, in basis points. Only STASpace has splits of its own; for the
+    /// others this is empty, and the split in the rules counts. The miner's part goes to liveness, bonus and licenses
+    /// as 6 : 2 : 1, the stakers' to liveness, and the developers' to the foundation.
     #[must_use]
     pub fn splits(self, first_era: u32, era_length: u64) -> Vec<SplitStep> {
         let (mut steps, mut start) = (Vec::<SplitStep>::new(), 0_u64);
@@ -104,6 +112,7 @@ fn inflation(mut supply: u128) -> impl Iterator<Item = u128> {
     })
 }
 
+/// The emission from the second `from` to the second `until`, both counted from the start of the first period.
 fn between(periods: &[(u64, u128)], from: u64, until: u64) -> u128 {
     let (mut start, mut sum) = (0, 0);
     for (length, emission) in periods.iter().copied() {

@@ -27,6 +27,7 @@ const SPON_ID: TokenId = TokenId(0);
 /// What a provider's leases did since the last report.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Activity {
+    /// The fees that the leases have paid to the market, in wei of SPON.
     pub(crate) fees: u128,
     pub(crate) completed: u32,
     pub(crate) failed: u32,
@@ -38,6 +39,7 @@ pub(crate) struct Activity {
 pub(crate) struct Running {
     pub(crate) lease: LeaseId,
     pub(crate) seconds: u32,
+    /// The lease's price for these seconds, in wei of SPON.
     pub(crate) price: u128,
     pub(crate) on_light_node: bool,
 }
@@ -92,7 +94,7 @@ pub(crate) struct Leases {
 struct Prices(BTreeMap<TokenId, U256>);
 
 impl Prices {
-    /// Value of an amount in 1e-18 whole tokens.
+    /// Converts an amount of `token`, which is given in 1e-18 whole tokens, to wei of SPON.
     fn in_spon(&self, token: TokenId, amount: U256) -> u128 {
         let price = |token| self.0.get(&token).copied().unwrap_or_default();
         let value = amount.saturating_mul(price(token)).checked_div(price(SPON_ID));
@@ -105,7 +107,7 @@ impl Leases {
         self.prices.0.insert(token, price);
     }
 
-    /// Applies an event of a lease; `None` for an event that changes nothing.
+    /// Applies an event of a lease; `None` for an event that changes nothing, such as one about an unknown lease.
     pub(crate) fn apply(&mut self, slots: &Slots, event: Event) -> Option<()> {
         match event {
             Event::LeaseCreated(e) => self.open(e.lease, [e.word0, e.word1]),

@@ -38,7 +38,7 @@ use crate::records::EraRecords;
 use crate::response_times::ResponseTimes;
 use crate::seizures::Seizures;
 
-/// Eras by which one can be closed late.
+/// How many eras late an era can still be closed.
 const LATE_ERAS: u32 = 7;
 
 /// A slot with a report.
@@ -72,9 +72,10 @@ pub struct Ledger {
     pub seizures: Seizures,
     /// The rules of rewards, by the first era in which they count.
     rules: BTreeMap<u32, EraRules>,
+    /// The oldest version of the providers' software that is accepted, by the first era in which that counts.
     min_versions: BTreeMap<u32, u32>,
     has_rules_2: bool,
-    /// Whether a report was continued since the newest one.
+    /// Whether a `ReportContinued` event has come since the newest report.
     is_continued: bool,
     /// The reported slots by number, from the latest closed era on.
     hours: BTreeMap<u64, Arc<Hour>>,
@@ -165,8 +166,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Leases whose provider was down in a slot that ended before this time and is not settled, sorted. A settlement
-    /// after the holdback returns the slot's price to the tenant.
+    /// The leases that are not settled for a slot in which their provider was down, and which ended before this time;
+    /// sorted. A settlement returns that slot's price to the tenant, once the holdback is over by which payments lag.
     #[must_use]
     pub fn leases_to_settle(&self, time: Timestamp) -> Vec<LeaseId> {
         self.leases.to_settle(time)
@@ -231,6 +232,8 @@ impl Ledger {
             return;
         }
         (self.newest_slot, self.is_continued) = (slot, false);
+
+        // Collect what the report and the other logs say about this slot.
         let min_version = self.min_versions.range(..=slots.era(slot)).next_back().map_or(0, |(_, min)| *min);
         let results = report.results.as_chunks().0.iter().filter_map(ProviderResult::unpack);
         let results: BTreeMap<_, _> = results.map(|result| (result.provider, result)).collect();
@@ -240,6 +243,8 @@ impl Ledger {
         let leased = self.occupancy.leased_before(starts_at);
         let era = slots.era(slot);
         let are_current = network.are_operators_current(era);
+
+        // Turn that into an hour of each provider.
         let providers = network.providers().filter_map(|(id, listed)| {
             let activity = activity.remove(&id).unwrap_or_default();
             let history = self.providers.entry(id).or_default();
@@ -257,6 +262,7 @@ impl Ledger {
                 SlotFacts { listed, result: results.get(&id), activity, testable, is_outdated, slot, era };
             Some((id, history.add_slot(network, &facts)?))
         });
+
         let votes = report.votes.as_chunks().0.iter().map(OperatorVotes::unpack).collect();
         self.hours.insert(slot, Arc::new(Hour { providers: providers.collect(), votes }));
         self.forget_before(slots, slots.era(slot).saturating_sub(LATE_ERAS));

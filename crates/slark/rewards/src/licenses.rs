@@ -1,4 +1,7 @@
 //! Which operator used a license in an era, and the license's part of its work (SP-47, SP-48).
+//!
+//! An operator's *work* in an era is measured by its seats, the votes on providers, that agreed with the majority. Its
+//! licenses share that work by their weight. Its *accuracy* is the share of its seats that agreed, in basis points.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +35,8 @@ impl Use {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Licenses {
     latest: BTreeMap<u32, Use>,
-    /// Licenses for whose change the event with the era has not come yet.
+    /// Licenses that have changed, and are not in `history` yet. Only the `LicensesChanged` event that follows says
+    /// from which era on a change counts.
     changed: BTreeSet<u32>,
     /// The use of each license, by license and by the first era in which it counts.
     history: BTreeMap<u32, BTreeMap<u32, Use>>,
@@ -60,7 +64,8 @@ impl Licenses {
         }
     }
 
-    /// Records of the licenses whose operators had seats in an era. `max_accuracy` has the limit of a slow operator.
+    /// Records of the licenses whose operators had seats in an era. `max_accuracy` gives the highest accuracy that an
+    /// operator's records may have because it responds slowly, or `None` if there is no limit.
     pub(crate) fn records<'a>(
         &self,
         era: u32,

@@ -11,7 +11,7 @@ pub const BP: u128 = 10_000;
 /// Binary places of a reward per share.
 const PRECISION: usize = 96;
 
-/// `value` × `part` ÷ `whole`, rounded down; 0 of nothing.
+/// `value` × `part` ÷ `whole`, rounded down; 0 if `whole` is 0.
 #[must_use]
 pub fn mul_div(value: u128, part: u128, whole: u128) -> u128 {
     (U256::from(value) * U256::from(part)).checked_div(U256::from(whole)).unwrap_or_default().saturating_to()
@@ -35,12 +35,14 @@ pub fn rewarded_capacity(rules: &EraRules, record: &ProviderEra) -> u128 {
     mul_div(record.stake.into(), 1_000, rules.stakePerUnit.into()).min(record.capacity.into())
 }
 
-/// Liveness reward of an hour, before the budget's limit.
+/// Liveness reward of an hour in wei, before the budget's limit. A trust tier whose multiplier is 0 earns nothing.
 #[must_use]
 pub fn hourly(rules: &EraRules, record: &ProviderEra) -> u128 {
     match multipliers(rules, record) {
         (0, _) => 0,
         (trust, attributes) => {
+            // The capacity is in thousandths, the multipliers are in hundredths and a gwei has 10⁹ wei, which leaves
+            // 10⁴.
             rewarded_capacity(rules, record) * (trust + attributes) * u128::from(rules.hourlyGwei) * 10_000
         }
     }
@@ -62,7 +64,9 @@ pub fn bonus(rules: &EraRules, record: &ProviderEra) -> u128 {
     mul_div(record.fees, part.into(), BP)
 }
 
-/// Penalty for downtime. `hour` is the liveness reward of an hour within the budget.
+/// Penalty for downtime, up to a share of the `slashable` stake. `hour` is the liveness reward of an hour within the
+/// budget. Each outage without leases costs one such reward. The hours offline with leases (`deployed`) cost their
+/// rewards, or the leases' price for them if that is more.
 #[must_use]
 pub fn penalty(rules: &EraRules, record: &ProviderEra, hour: u128, slashable: u128) -> u128 {
     let deployed = (hour * u128::from(record.deployedDownHours)).max(record.lostFees);
@@ -75,7 +79,8 @@ pub fn reporter_share(rules: &EraRules, slashed: u128) -> u128 {
     mul_div(slashed, rules.reporterBp.into(), BP).min(u128::from(rules.reporterCap) * SPON)
 }
 
-/// What `held` of all `shares` get of an era's reward after the commission.
+/// A staker's part of an era's `reward`, from which the commission is taken already. The staker has `held` of all
+/// `shares` of the stake.
 #[must_use]
 pub fn staker_share(reward: u128, held: u128, shares: u128) -> u128 {
     let per_share = (U256::from(reward) << PRECISION).checked_div(U256::from(shares)).unwrap_or_default();

@@ -16,7 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::time_of;
 
-/// Position of the sixtieths that a lease does not need, in its second word.
+/// A lease's words state its capacity in whole units, rounded up. The second word has the sixtieths by which that is
+/// too much, from this bit on.
 const UNUSED_SHIFT: usize = 248;
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -35,7 +36,7 @@ pub(crate) struct Occupancy {
     open: BTreeMap<U256, Held>,
     /// The capacity of ended leases, with the time at which they ended.
     ended: Vec<(Held, Timestamp)>,
-    /// An update comes after a settlement up to its time.
+    /// The latest time up to which any lease was settled, or at which one started. It serves as the time of an update.
     last_settled: Timestamp,
 }
 

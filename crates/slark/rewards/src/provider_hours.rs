@@ -33,7 +33,7 @@ const PASS_SLOTS: u64 = 60;
 pub(crate) struct ProviderHour {
     is_up: bool,
     is_rewarded: bool,
-    /// The second hour of an outage, without leases.
+    /// Whether this is the second hour of an outage, and no lease ran in it. So each such outage is penalised once.
     is_outage: bool,
     is_outdated: bool,
     /// The price of its leases, if it was offline with some.
@@ -44,6 +44,7 @@ pub(crate) struct ProviderHour {
     tier: u8,
     attributes: u16,
     rating: u16,
+    /// The capacity that earns in full, in thousandths of a unit. A unit is a core with 4 GiB of memory.
     capacity: u32,
     /// More capacity, which was leased during its challenge.
     leased: u32,
@@ -59,10 +60,11 @@ pub(crate) struct ProviderHour {
 pub(crate) struct ProviderHistory {
     /// Packed attributes that governance attested.
     pub(crate) attested: u16,
-    /// Least registered capacity before and since the last report. A slot's task is drawn in that time, so a provider cannot
-    /// register little for the task and much for the report.
+    /// The least registered capacity between the last two reports (index 0), and since the last report (index 1). A
+    /// slot's task is drawn in that time, so a provider cannot register little for the task and much for the report.
     least_capacity: [Option<u32>; 2],
-    /// Whether it announced a version in that time, so that the task may have been drawn by whole units.
+    /// Whether it announced a version of its software in those two periods. The task may then have been drawn for its
+    /// earlier version, which rounds leases up to whole units.
     pub(crate) has_announced: [bool; 2],
     /// The latest challenge that it passed, and its capacity then.
     passed: Option<(ProviderResult, u32)>,
@@ -73,8 +75,9 @@ pub(crate) struct ProviderHistory {
     /// The tested capacity in the latest pass that was drawn for an era. Hardware can be borrowed for all other
     /// challenges, which are announced.
     tested_without_notice: Option<u32>,
+    /// Whether the provider met all conditions for a reward in the previous reported slot.
     was_available: bool,
-    /// Seconds and price by lease, in its failed slots in a row.
+    /// The seconds and the price of each lease in the slots that the provider has failed since its last pass or slash.
     harmed: BTreeMap<LeaseId, (u32, u128)>,
     /// Slashes that are carried over to the provider's next hour.
     pub(crate) carried: Slash,
@@ -129,6 +132,8 @@ impl ProviderHistory {
         if !is_checked && self.carried.seized == 0 {
             return None;
         }
+
+        // Note what the slot's result has shown.
         let outcome = result.map(|result| result.outcome);
         let has_passed = matches!(outcome, Some(Outcome::Passed | Outcome::Verified));
         let (standing, profile, has_rules_2) = (listed.standing, listed.profile, network.has_rules_2());
@@ -153,6 +158,7 @@ impl ProviderHistory {
                 (*seconds, *price) = (seconds.saturating_add(running.seconds), *price + running.price);
             }
         }
+
         // Reports do not name the providers that only had to answer heartbeats, and did.
         let is_up =
             has_passed || (is_checked && outcome.is_none() && !standing.suspended && standing.failures == 0);
@@ -161,6 +167,8 @@ impl ProviderHistory {
         let has_expired = has_rules_3 && slot > self.passed_in + PASS_SLOTS;
         self.was_available = is_up && !has_expired && standing.verified && takes_orders && !is_outdated;
         let is_deployed_down = is_down && !activity.running.is_empty();
+
+        // Divide the capacity of the latest pass, as far as it is still registered, into tested and leased.
         let all = self.passed.map_or(0, |(_, proven)| proven.min(registered));
         // The provider can borrow hardware for an announced challenge. So no more earns in full than its latest pass
         // without notice has shown, and nothing if it has since failed or avoided such challenges.
@@ -216,7 +224,7 @@ pub(crate) fn record(
 ) -> Option<ProviderEra> {
     let last = hours.last()?;
     let sum = |value: &dyn Fn(&ProviderHour) -> u128| hours.iter().map(|hour| value(hour)).sum::<u128>();
-    // The last hour's value if no hour counts.
+    // The average of `value` over the hours for which `counts` holds, or the last hour's value if there are none.
     let average = |counts: fn(&ProviderHour) -> bool, value: fn(&ProviderHour) -> u32| {
         let total = sum(&|hour| if counts(hour) { value(hour).into() } else { 0 });
         total.checked_div(sum(&|hour| counts(hour).into())).map_or(value(last), |average| average as u32)
@@ -241,6 +249,8 @@ pub(crate) fn record(
         harms: hours.iter().flat_map(|hour| &hour.slash.harms).take(MAX_HARMS).cloned().collect(),
     };
     let record = capacity::add_leased(rules, record, average(|hour| hour.is_rewarded, |hour| hour.leased));
+    // A provider in the worst tier that was never up has no rewarded hour, and cannot be demoted. It gets a record only
+    // for the penalty of its leases' downtime, or for seized stake.
     let has_left = record.tier == WORST && record.uptime == 0;
     (!has_left || record.lostFees != 0 || record.seized != 0).then_some(record)
 }

@@ -1,5 +1,8 @@
-//! Operators' response times, which limit the tiers of the licenses that they use (SP-46). `EraManager` knows only the
-//! accuracy of a license, so a slow operator's records get at most the accuracy that the missed tier does not accept.
+//! Operators' response times, which limit the tiers of the licenses that they use (SP-46).
+//!
+//! `EraManager` decides a license's tier only by its *accuracy*, the share of its operator's votes that agreed with the
+//! majority. Each tier has a bound that the accuracy must exceed. So the accuracy in a slow operator's records is
+//! capped at the bound of the first tier for which the operator is too slow.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 /// Milliseconds that an operator must stay below for license tiers 1 to 6.
 pub const LICENSE_RESPONSE_MS: [u16; 6] = [350, 300, 250, 200, 150, 100];
-/// Eras that are kept; more than those by which one can be closed late.
+/// The number of eras whose response times are kept. That is more than the eras by which an era can be closed late.
 const KEPT_ERAS: u32 = 16;
 
 /// The published response times by era, in the chain's order.
@@ -20,9 +23,10 @@ pub(crate) struct ResponseTimes(BTreeMap<u32, Vec<Published>>);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Published {
-    /// The newest slot that had a report before. Records up to that slot may be signed already, and must not change.
+    /// The newest slot that had a report when these times were published. The records of an era that ends with that
+    /// slot may be signed already, so these times must not change them.
     after_slot: u64,
-    /// Milliseconds by operator; none under earlier rules.
+    /// Milliseconds by operator; empty before version 3 of the rules of challenges, under which they do not count.
     millis: BTreeMap<u32, u16>,
 }
 

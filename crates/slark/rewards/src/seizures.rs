@@ -56,7 +56,8 @@ impl Seizures {
         }
     }
 
-    /// The seizures of a judge that releases them itself, and can at this time.
+    /// The seizures of `judge` that have no claims and can be released at this time. This is for a judge whose own
+    /// contract releases its seizures, as `FunctionJudge` does.
     pub fn due_of(&self, judge: Address, time: Timestamp) -> impl Iterator<Item = U256> {
         let is_due =
             move |held: &Held| held.judge == judge && held.claims.is_none() && time >= held.release_at;

@@ -45,14 +45,15 @@ impl Requirement {
     }
 }
 
-/// The rating in a profile, in hundredths of a star.
+/// The rating in a profile, in hundredths of a star. A profile stores the rating plus one, and 0 for none.
 #[must_use]
 pub fn rating(stored: u16) -> u16 {
     stored.checked_sub(1).unwrap_or(UNRATED)
 }
 
-/// All requirements of a tier but its stake. They include no rating while the registry has none, which a record cannot
-/// tell from three stars.
+/// All requirements of a tier but its stake. A provider that no tenant has rated needs no rating. Its record shows
+/// three stars, just like that of one with this rating, so the caller says by `is_unrated` whether the registry has
+/// none.
 #[must_use]
 pub fn requirements(rules: &EraRules, record: &ProviderEra, tier: u8, is_unrated: bool) -> Vec<Requirement> {
     let index = usize::from(tier.clamp(1, WORST) - 1);

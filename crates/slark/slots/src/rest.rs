@@ -7,8 +7,8 @@ use iono_challenge::Slots;
 
 use crate::clock::since_epoch;
 
-/// A daemon that lacks a seed rests for this part of the time that it has waited. So it gets a punctual seed at once, and
-/// spends few requests on one that nobody submits.
+/// A daemon that lacks a seed rests for the time that it has waited so far, divided by this number. So it gets a
+/// punctual seed at once, and spends few requests on one that nobody submits.
 const WAIT_DIVISOR: u32 = 10;
 
 /// Times the rests of one daemon.

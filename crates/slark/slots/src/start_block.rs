@@ -1,5 +1,6 @@
-//! Finds the first block of a market. An address book without it has 0, which makes every program read the whole chain.
-//! One with a later block, as from before a testnet was restarted, makes them miss logs.
+//! Finds the *start block* of a market, from which programs read its logs. An address book that does not know it has 0,
+//! which makes every program read the whole chain. An address book with too late a block, as from before a testnet was
+//! restarted, makes them miss logs.
 
 use alloy::primitives::B256;
 use alloy::providers::{DynProvider, Provider as _};
@@ -12,8 +13,8 @@ use iono_challenge::SLOTS_PER_ERA;
 
 use crate::first_block_since;
 
-/// Blocks that are searched in each direction: at first, and at most. The limit bounds the requests, so it is no time. It
-/// reaches beyond a slot of an hour even with blocks of 200 ms.
+/// Blocks that are searched in each direction: at first, and at most. The limit is a number of blocks and not a time,
+/// since it is there to bound the requests. It reaches beyond a slot of an hour even with blocks of 200 ms.
 const DISTANCE: (u64, u64) = (64, 1 << 16);
 
 /// Seconds between the planning of a launch and its first transaction, at most.
@@ -89,13 +90,15 @@ pub async fn earlier_start_block(
 
 async fn may_be_too_high(provider: &DynProvider, book: &AddressBook) -> Result<bool> {
     let Some(start) = provider.get_block_by_number(book.start_block.into()).await? else {
-        // Not there yet, or no longer.
+        // The RPC lacks the block: either the chain has not reached it, or the node no longer keeps it.
         return Ok(provider.get_block_number().await? < book.start_block);
     };
+    // The start block is too high if the market's first contract existed before it.
     if let Ok(code) = provider.get_code_at(book.access_manager).number(book.start_block - 1).await {
         return Ok(!code.is_empty());
     }
-    // The node keeps no old state. A launch is planned in the first slot of the first era.
+    // The node keeps no old state. A launch is planned in the first slot of the first era, so a block much later than
+    // that slot may be too high.
     let clock = IEraClock::new(book.era_clock, provider);
     let [genesis, era]: [u64; 2] =
         [clock.GENESIS().call().await?, clock.LENGTH().call().await?].map(|seconds| seconds.saturating_to());

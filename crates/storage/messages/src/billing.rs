@@ -1,4 +1,7 @@
 //! The messages by which a holder and an indexer agree on what a vault owes. All times are the chain's.
+//!
+//! A holder asks for its rent with a [`Bill`]. The indexer pays with a [`Statement`], which has its own count and a
+//! *voucher*: a signed promise of all that the holder's *channel*, the money reserved for it, owes so far.
 
 use alloy_primitives::{Address, B256, Bytes, Signature, keccak256};
 use alloy_signer::SignerSync as _;
@@ -13,7 +16,8 @@ use serde::{Deserialize, Serialize};
 pub struct Bill {
     /// The rent that no [`Statement`] has dealt with yet.
     pub rent: PreciseAmount,
-    /// All rent that the holder has ever counted. An indexer pays its increase, so a lost statement repeats no rent.
+    /// All rent that the holder has ever counted. An indexer pays by how much this total has grown, so it pays no rent
+    /// twice if a statement is lost on its way.
     pub total_rent: PreciseAmount,
     /// The time up to which the holder has counted that rent.
     pub counted_at: Timestamp,
@@ -32,7 +36,7 @@ pub struct Statement {
     pub earned: PreciseAmount,
     /// The time up to which `earned` includes rent.
     pub counted_at: Timestamp,
-    /// The [`Bill::total_rent`] that is dealt with, if this indexer has paid a bill.
+    /// The [`Bill::total_rent`] up to which the indexer has judged the holder's bills; `None` until it has paid one.
     pub billed_rent: Option<PreciseAmount>,
     /// The holder's total of sent bytes up to which `earned` includes traffic.
     pub sent_bytes: u64,

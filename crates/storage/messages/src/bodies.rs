@@ -1,4 +1,7 @@
-//! Bodies of requests and answers.
+//! Bodies of the requests to holders and indexers, and of their answers.
+//!
+//! A vault's data lies in *slices*. Each holder of a slice has a *piece* of it, either a whole replica or a shard of an
+//! erasure code. A slice is *freed* by a commit when no object uses it any more, and holders then delete it.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -11,7 +14,7 @@ use iono_vault::{
 };
 use serde::{Deserialize, Serialize};
 
-/// A page of commits ends with the one that reaches this size. It fits into the largest body.
+/// A page of commits ends with the commit that brings it to this size. Such a page still fits into the largest body.
 pub const PAGE_BYTES: usize = 1 << 20;
 /// Largest number of commits, roots or receipts in a page.
 pub const PAGE_ITEMS: usize = 2_000;
@@ -61,7 +64,8 @@ pub struct HolderState {
     pub debt: PreciseAmount,
     /// The chain's time up to which the holder has counted its debt.
     pub counted_at: Timestamp,
-    /// The debt is above its credit, or it has no open channel. It then takes no pieces and no commits.
+    /// The debt is more than the holder tolerates, or the fund has no open channel to it. The holder then takes no
+    /// pieces and no commits.
     pub is_unpaid: bool,
 }
 
@@ -178,18 +182,19 @@ pub struct Snapshots {
     pub latest: Option<Signed<Snapshot>>,
     /// The snapshot at which the journal begins, or `None` if no commit has been deleted.
     pub origin: Option<Signed<Snapshot>>,
-    /// The rollbacks that the owner has accepted. Only holders keep them.
+    /// The losses of the journal's last commits that the owner has accepted. Only holders keep these records.
     pub rollbacks: Vec<Signed<Rollback>>,
 }
 
-/// What a holder or an indexer has of a vault's undo time.
+/// What a holder or an indexer has of a vault's undo time, the days for which the vault keeps removed data.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct KnownUndoTime {
     /// The record with the highest revision, or `None` if it has got none.
     pub signed: Option<SignedUndoTime>,
 }
 
-/// The answer of a holder or an indexer that can pin: it keeps a locked vault's freed slices in use.
+/// The answer of a holder or an indexer that supports *pinning*: while the owner has locked the vault, it keeps the
+/// freed slices in use instead of deleting them.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Pinning {
     /// Whether freed slices are pinned now, because the vault is known to be locked.

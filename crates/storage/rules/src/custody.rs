@@ -1,8 +1,8 @@
-//! Decides whether the pieces of a commit are in custody.
+//! Decides whether the pieces of a commit are in *custody*, which means that enough holders have confirmed them.
 //!
-//! That is asked twice. The client sends a commit, and the indexer takes it, only when holders have promised to keep all
-//! its pieces, since a commit that exists can take effect at any later time. The client acknowledges the write only by
-//! the holders' signatures, since it does not trust the indexer.
+//! That is asked twice. First, the client sends a commit, and the indexer takes it, only when holders have promised to
+//! keep all its pieces. A commit that exists can take effect at any later time, so its pieces must not expire. Second,
+//! the client reports the write as done only when it has the holders' signatures, since it does not trust the indexer.
 
 use std::collections::{BTreeMap, HashSet};
 

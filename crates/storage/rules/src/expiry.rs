@@ -79,8 +79,9 @@ pub enum Fate {
 }
 
 impl UnusedPiece {
-    /// A new indexer pays only for data that it is shown. So a piece that has earned rent is first marked as expired, and
-    /// is deleted when that rent is [settled](crate::money::ledger::Account::settled_until).
+    /// Decides what becomes of the piece. A new indexer pays unpaid rent only for data that the holder can still show.
+    /// So a piece that has earned rent is first marked as expired, and is deleted when that rent is
+    /// [settled](crate::money::ledger::Account::settled_until).
     #[must_use]
     pub fn fate(self, is_marked_expired: bool, settled_until: Timestamp, now: Timestamp) -> Fate {
         let has_earned_rent = matches!(self.disuse, Disuse::Freed | Disuse::Released);
@@ -102,7 +103,7 @@ impl UnusedPiece {
     pub fn has_expired(self, now: Timestamp) -> bool {
         let kept_for = match self.disuse {
             Disuse::FreedTemporary => return true,
-            // The commit can wait for any time in an indexer that is down.
+            // The commit for which the piece is promised can wait for any length of time in an indexer that is down.
             Disuse::Promised => return false,
             Disuse::Freed | Disuse::Uncommitted => RETENTION,
             // An indexer could lie about the other copies, and the owner needs time to notice.

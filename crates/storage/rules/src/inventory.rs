@@ -3,8 +3,9 @@
 use alloy_primitives::B256;
 use iono_vault::Piece;
 
-/// The first bytes of a root, which take a quarter of its memory. Nobody can aim for a collision: an honest holder lists
-/// only pieces that the vault has named, and a dishonest one can list the root itself.
+/// The first 8 bytes of a piece's root, the hash of its content. They take a quarter of the root's memory. Nobody gains
+/// by a collision: an honest holder lists only pieces that the vault has named, and a dishonest one could just as well
+/// list the true root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ShortRoot([u8; 8]);
 

@@ -24,7 +24,7 @@ pub enum Place {
     Next,
     /// Commits before the commit are missing, which proves nothing.
     Gap,
-    /// The copy has this very commit, or else the two journals have forked.
+    /// The copy already has a commit in this place. Either that is this very commit, or the two journals have forked.
     Taken,
 }
 
@@ -44,12 +44,14 @@ impl Place {
 /// How many of the present holders have to sign for a commit. Any two such groups of the same holders overlap, so
 /// they cannot acknowledge two commits with one number.
 ///
-/// Readers still reckon with `write_quorum`, since a commit can be older than a stand-in.
+/// Readers still assume that only `write_quorum` holders have a commit. It may be from a time with fewer holders,
+/// before a stand-in was added for a silent one.
 pub fn majority(holders: usize, write_quorum: usize) -> usize {
     (holders / 2 + 1).max(write_quorum)
 }
 
-/// How many holders it takes to outnumber those that cannot sign, or 0 if every write quorum does.
+/// How many signing holders it takes to outnumber the `unable` ones, which cannot sign. It is 0 if these are so few
+/// that every write quorum outnumbers them.
 pub(crate) fn signers_to_outnumber(unable: usize) -> usize {
     if unable < SMALLEST_WRITE_QUORUM { 0 } else { unable + 1 }
 }
@@ -116,8 +118,9 @@ impl CatchUp {
         fork.holders >= self.write_quorum && others < majority(self.members, self.write_quorum)
     }
 
-    /// Whether the index has every acknowledged commit. Holders with a proven fork have no later one of its journal,
-    /// but only a majority shows that this journal is the right one.
+    /// Whether the index has every acknowledged commit. A holder with a proven fork cannot have a later commit of the
+    /// index's journal, so it can count as heard. But it does so only if a majority has given this journal, which shows
+    /// that this one is right.
     pub fn is_complete(self, journals_read: usize, proven_forks: usize) -> bool {
         let has_majority = journals_read >= majority(self.members, self.write_quorum);
         let outvoted = if has_majority { proven_forks } else { 0 };

@@ -10,6 +10,8 @@
 //! | Who gets scarce money? | [`shortage`] |
 //! | How much may the indexer reserve in a day? | [`limit`] |
 //! | When is the owner warned? | [`outlook`] |
+//!
+//! [`top_up`] computes what an owner has to add to a fund that is short of money.
 
 pub mod channels;
 pub mod earnings;

@@ -6,6 +6,8 @@
 //!
 //! Each holder pins its own pieces as soon as it learns of the lock, since the indexer may be away. The indexer pins all
 //! freed slices of the journal, and learns from the holders' lists which of them still exist.
+//!
+//! The lock is a flag in the vault's [`UndoTime`], the record in which its owner signs how long removed data is kept.
 
 use iono_primitives::ProviderId;
 use iono_time::Timestamp;
@@ -22,15 +24,16 @@ fn signed_at(time: UndoTime) -> Timestamp {
     Timestamp::from_secs(time.revision)
 }
 
-/// Whether the vault is locked, or has been. A party that was away may have missed a whole lock, so it treats each new
-/// record of such a vault as the possible end of one.
+/// Whether the vault is locked, or has been. The record has the owner's key for reading from the first lock on. A
+/// holder or indexer that was away may have missed a whole lock, so it treats each new record of such a vault as the
+/// possible end of one.
 #[must_use]
 pub fn has_been_locked(time: UndoTime) -> bool {
     !time.owners_reader.is_zero()
 }
 
-/// Whether a lock keeps the journal from being trimmed at the chain's time `now`. The slices that its end has freed last
-/// for another seven days, and a second lock has to find their commits.
+/// Whether a lock keeps the journal from being trimmed at the chain's time `now`. The slices that are freed anew when a
+/// lock ends are kept for another seven days. A second lock in that time needs their commits to pin them again.
 #[must_use]
 pub fn prevents_trimming(time: UndoTime, now: Timestamp) -> bool {
     time.is_locked || (has_been_locked(time) && now < signed_at(time) + RETENTION)
@@ -52,9 +55,9 @@ pub fn pieces_to_restore(is_coded: bool) -> usize {
     if is_coded { DATA_SHARDS } else { 1 }
 }
 
-/// The holders that a repair gives no further shard of a pinned slice: one for each shard. Surplus copies of such a slice
-/// are not released, and would otherwise leave no holder for a missing shard. Each list has the holders of one shard
-/// that count.
+/// The holders that a repair gives no further shard of a pinned slice: one for each shard. Usually no holder of a slice
+/// gets a second piece of it. But the surplus copies of a pinned slice are not released, so that rule could leave no
+/// holder for a missing shard. Each list has the holders of one shard whose copies are relied on.
 #[must_use]
 pub fn occupied_holders(holders_by_shard: &[Vec<ProviderId>]) -> Vec<ProviderId> {
     let mut scarce_first: Vec<&Vec<ProviderId>> = holders_by_shard.iter().collect();

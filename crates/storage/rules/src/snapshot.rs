@@ -37,7 +37,8 @@ impl Replay {
     }
 }
 
-/// Whether a machine that begins at this snapshot cannot tell if the journal has the commit that it has `seen`.
+/// Whether the commit that a machine has `seen` earlier lies before the snapshot's base. A machine that begins at this
+/// snapshot then cannot tell if the journal still has that commit.
 #[must_use]
 pub fn hides(snapshot: Snapshot, seen: Head) -> bool {
     (1..snapshot.base.number).contains(&seen.number)
@@ -68,8 +69,9 @@ pub fn verified_rollbacks(listed: &[Signed<Rollback>], key: &PublicKey) -> Vec<R
     listed.iter().take(MAX_ROLLBACKS).filter_map(|signed| signed.verify(key).ok()).collect()
 }
 
-/// Whether a copy of the journal that ends at `head`, and lacks the snapshot, must not begin anew at it. A copy without
-/// a commit after the rollback has nothing to lose, and may follow if the lost commits come back after all.
+/// Whether a copy of the journal that ends at `head`, and lacks the snapshot, must not begin anew at it. That is so if
+/// the snapshot was signed before a rollback, and the copy has commits after the last one that the rollback kept. A
+/// copy without such commits has nothing to lose, and may follow the snapshot if the lost commits come back after all.
 #[must_use]
 pub fn is_abandoned(snapshot: Snapshot, head: Head, rollbacks: &[Rollback]) -> bool {
     rollbacks
@@ -80,7 +82,7 @@ pub fn is_abandoned(snapshot: Snapshot, head: Head, rollbacks: &[Rollback]) -> b
 /// What an indexer knows of a holder before it trims the journal.
 #[derive(Debug, Clone, Copy)]
 pub struct Follower {
-    /// The holder has taken the snapshots in this round. One of 0.3.0 does not know them.
+    /// The holder has taken the snapshots in this round. One that runs release 0.3.0 does not know them.
     pub has_taken_snapshots: bool,
     /// The number of the holder's last commit.
     pub last_commit: u64,

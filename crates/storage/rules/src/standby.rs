@@ -15,7 +15,8 @@ use iono_time::{Timestamp, days};
 const TAKEOVER_MARGIN: Duration = days(2);
 /// A holder misses its rent when no voucher has settled its account for this time.
 const MAX_RENT_DELAY: Duration = days(2);
-/// The contract takes a request for rent every three days. One just before a takeover would put that off.
+/// The time between two requests for rent. The contract would take one every three days, but that is just when a
+/// takeover becomes possible, and a new request would put the takeover off.
 const RENT_REQUEST_PAUSE: Duration = days(4);
 /// Time in which a manager learns of a new standby, and shows that it is at work.
 const NEW_STANDBY_WAIT: Duration = Duration::from_hours(3);

@@ -1,4 +1,5 @@
-//! How a vault keeps removed data for longer than holders keep a freed slice.
+//! How a vault keeps removed data for its *undo time*, the days that its owner has chosen. That can be longer than the
+//! seven days (`RETENTION`) for which holders keep a slice after a commit has freed it.
 //!
 //! Such a vault does not free a slice when its last object goes. It gives the indexer a [`Notice`], and frees the slice
 //! when that is due. Until then the slice is audited, repaired and paid like any other. The indexer refuses a commit that
@@ -40,7 +41,8 @@ pub fn earliest_time(time: UndoTime, unix_now: Timestamp) -> Timestamp {
 /// The undo time with another number of days.
 #[must_use]
 pub fn with_days(present: UndoTime, days: u16, unix_now: Timestamp) -> UndoTime {
-    // The slices that are freed already will not last for a longer time.
+    // A longer undo time cannot save the slices that are freed already: those removed more than a notice period ago.
+    // `kept_since` records that.
     let kept_since = if days > present.days {
         (unix_now - notice_period(present)).as_secs().max(present.kept_since)
     } else {

@@ -1,4 +1,7 @@
 //! Finds the key of a request, and holds a limited key to its rights.
+//!
+//! The owner's key may do everything. A *limited key* has rights for one bucket or prefix, and can be revoked. "The
+//! library" is `s3s`, which parses S3's requests and verifies their signatures.
 
 use std::sync::Arc;
 
@@ -40,7 +43,7 @@ impl Keys {
     }
 
     async fn limited(&self, access_key: &str) -> S3Result<LimitedKey> {
-        // An earlier state has the keys that were revoked since.
+        // A read-only vault shows an earlier state, which still has the keys that were revoked since.
         if self.vault.is_read_only() {
             return Err(s3_error!(InvalidAccessKeyId, "only the owner's key reads an earlier state"));
         }
@@ -83,6 +86,7 @@ impl S3Access for Keys {
                 "a limited key cannot write metadata that begins with iono-"
             ));
         }
+        // A connection that has brought an allowed request is no longer displaced by new ones when all seats are taken.
         if let Some(seat) = context.extensions_mut().get::<Arc<Seat>>() {
             seat.keep();
         }
@@ -121,7 +125,8 @@ impl S3Access for Keys {
     }
 
     async fn put_object_tagging(&self, request: &mut S3Request<PutObjectTaggingInput>) -> S3Result {
-        // A thief would give an object the tag of the shortest rule, and then replace it.
+        // Lifecycle rules can delete old versions by their tags. A thief with a limited key could give an object the
+        // tag of the rule that deletes soonest, and then replace the object.
         let is_limited = request.extensions.get::<Rights>().is_some();
         if is_limited && ends_versions_by_tag(&self.vault, &request.input.bucket).await? {
             return Err(s3_error!(

@@ -17,7 +17,7 @@ use crate::versions::Target;
 /// Largest number of parts in one answer.
 const MAX_PARTS: i32 = 1_000;
 
-/// Marks an answer whose ETag has no quotes in S3. The library writes them in every answer.
+/// Marks an answer whose ETag has no quotes in S3. The library `s3s` writes quotes in every answer.
 #[derive(Clone)]
 struct BareEtag;
 
@@ -28,7 +28,7 @@ pub(crate) async fn get(
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let object = target.read(vault).await?;
-    // The library splits several headers, but not one with commas.
+    // The library gives a value for each header, but does not split a header with several names at its commas.
     let asked = input.object_attributes.iter().flat_map(|names| names.as_str().split(','));
     let mut output = GetObjectAttributesOutput {
         last_modified: Some(time(object.modified)),
@@ -84,6 +84,7 @@ fn checksum(object: &Object) -> Option<Checksum> {
 
 /// A page of the parts after the one with the number `marker`. Only an upload in parts has any.
 fn parts(object: &Object, marker: Option<i32>, limit: Option<i32>) -> Option<GetObjectAttributesParts> {
+    // Only the ETag of an upload in parts has a dash, which the number of parts follows.
     if !object.etag.contains('-') {
         return None;
     }

@@ -1,4 +1,7 @@
 //! Reads the body of an upload, and verifies all that the request says about it.
+//!
+//! "The library" is `s3s`, which parses S3's requests. `aws-chunked` is S3's encoding of a body in chunks, which may
+//! each be signed, and which checksums may follow as *trailers*.
 
 use std::io;
 use std::sync::Arc;
@@ -53,7 +56,8 @@ impl Unread {
     }
 }
 
-/// Stages the body. Its object gets the checksums that the request has sent or asked for, and that of `also_algorithm`.
+/// Stages the body: encrypts it and uploads it to holders, for a commit that is still to come. Its object gets the
+/// checksums that the request has sent or asked for, and that of `also_algorithm`.
 pub(crate) async fn receive<T>(
     vault: &Arc<Vault>,
     request: &S3Request<T>,
@@ -90,7 +94,8 @@ pub(crate) async fn receive<T>(
     Ok(staged)
 }
 
-/// Prefers the body that has not passed the library, whose SHA-256 is then left to check.
+/// Chooses from where the body is read. A request that states its body's SHA-256 has a `Payload`, from which the body
+/// is taken directly instead of through the library. The caller then has to run the returned check of that hash.
 fn choose_body<T>(
     request: &S3Request<T>,
     from_library: Option<StreamingBlob>,

@@ -87,6 +87,7 @@ pub(crate) async fn list(
     vault.catch_up().await.map_err(failed)?;
     let listing = Listing { prefix: &prefix, after: &after, limit, ..Listing::default() };
     let mut page = vault.page(listing).await.map_err(failed)?;
+    // Only a limited key has rights in its request, and it sees no other bucket than its own.
     if let Some(rights) = request.extensions.get::<Rights>() {
         page.entries.retain(|entry| bucket_of(&entry.name.to_string()) == rights.scope.bucket());
         page.next = None;

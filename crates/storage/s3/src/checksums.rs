@@ -54,8 +54,8 @@ pub(crate) fn header_of(algorithm: &str) -> S3Result<&'static str> {
     name.ok_or_else(|| s3_error!(InvalidRequest, "checksums are CRC32, CRC32C, CRC64NVME, SHA1 or SHA256"))
 }
 
-/// The type that an upload's checksum gets. Only a CRC can be put together from those of the parts, and S3 has
-/// CRC64NVME in no other form.
+/// The type that the checksum of an upload in parts gets. Only a CRC can be [`FULL_OBJECT`], since only a CRC of all
+/// content can be computed from those of the parts. S3 has CRC64NVME with no other type.
 pub(crate) fn type_of_upload<'a>(name: &str, asked: Option<&'a str>) -> S3Result<&'a str> {
     let default = if name == CRC64NVME { FULL_OBJECT } else { COMPOSITE };
     let chosen = asked.unwrap_or(default);

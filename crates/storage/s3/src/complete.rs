@@ -19,7 +19,8 @@ use crate::upload::Upload;
 use crate::versions::{unless_null, written_id};
 use crate::{HandlerResult, access, keys};
 
-/// An object keeps the id of its upload under this name among its headers. It is never served.
+/// An object keeps the id of its upload under this name among its headers, so that a repeated request can tell that the
+/// upload is complete. This header is never served.
 const UPLOAD_ID: &str = "upload-id";
 
 struct Completed {
@@ -97,7 +98,8 @@ async fn commit_object(
         write.change(Change::Put(name.clone(), object.clone()));
         match vault.write_with_effects(write).await {
             Ok(effects) => return Ok(Completed { object, version_id: written_id(&effects) }),
-            // A part was replaced or compacted meanwhile, so the parts are read again.
+            // The object uses the stored data of its parts, and some of that was freed meanwhile because a part was
+            // replaced or compacted. So the parts are read again.
             Err(WriteError::Freed) => {}
             Err(failure) => return Err(not_written(failure)),
         }

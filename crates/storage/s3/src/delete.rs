@@ -51,6 +51,7 @@ pub(crate) async fn many(
     }
     let mut write = write_in(bucket_record(&bucket)?);
     keys::require_unrevoked(&request.extensions, &mut write);
+    // So many removals may not fit into one commit.
     write.allow_division();
     let mut targets = Vec::new();
     for object in delete.objects {
@@ -80,6 +81,7 @@ pub(crate) async fn many(
     Ok(S3Response::new(DeleteObjectsOutput { deleted, errors: Some(errors), request_charged: None }))
 }
 
+/// What an object has to be like for a conditional removal to take place.
 fn expected(etag: Option<&ETag>, size: Option<i64>, modified: Option<&Timestamp>) -> S3Result<Expected> {
     let mut expected = Expected::default();
     expected.etag = etag.map(|etag| etag.value().to_owned());
@@ -93,7 +95,7 @@ fn describe(target: &Target, effect: Effect) -> S3Result<DeletedObject> {
     let marker = match effect {
         Effect::Unexpected => return Err(precondition_failed()),
         Effect::Missing if target.version.is_none() => return Err(target.absence(None)),
-        // A client that got no answer removes the same version again.
+        // A missing version counts as removed, since a client that got no answer removes the same version again.
         Effect::Missing | Effect::Version(_) => None,
         Effect::Marker(id) => Some(id.to_string()),
     };

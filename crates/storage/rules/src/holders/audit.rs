@@ -2,8 +2,8 @@
 //! judged like a wrong one. These rules say when to audit, and what answers are worth.
 //!
 //! Each audit round makes every holder owe an audit. One that gets no answer stays open, and the following rounds
-//! repeat it with the same questions. A late answer can pass, so it saves the holder's health. Its rent waits for fresh
-//! questions.
+//! repeat it with the same questions. A late answer can still pass, so the holder keeps its place. But the holder has
+//! had time to fetch that answer from elsewhere, so its rent waits until it passes fresh questions.
 //!
 //! Before the questions, the indexer *pushes* the commits that the holder lacks. Refusing them fails the audit, unless
 //! the holder is excused because the vault is unpaid.
@@ -39,8 +39,9 @@ pub fn judge_admitted_loss(lost_copies: u64, all_copies: u64) -> AuditResult {
     }
 }
 
-/// The commit that a holder has to show: the `chosen` one, moved into the part of the journal that it has to have. That
-/// begins after what it may have trimmed, and ends early at a holder that is not paid.
+/// The number of the commit that a holder has to show: the randomly `chosen` one, moved into the range that the holder
+/// must have. That range begins after `last_dispensable`, up to which a snapshot lets it delete the journal. It ends at
+/// `last`, which is before the journal's end for a holder that has refused commits. `None` if the range is empty.
 pub fn commit_to_show(chosen: u64, last_dispensable: u64, last: u64) -> Option<u64> {
     let required = last.checked_sub(last_dispensable).filter(|count| *count > 0)?;
     Some(if chosen > last_dispensable { chosen.min(last) } else { last - chosen % required })
@@ -64,7 +65,8 @@ pub enum Push {
 }
 
 impl Push {
-    /// Judges the answer to the commits, in which a conflict has to be proven. See [`Member::has_excuse`].
+    /// Judges the holder's answer to the commits. The caller must pass a conflict only if the holder has proven it. See
+    /// [`Member::has_excuse`].
     pub fn of_answer<T>(answer: &Result<T, impl RequestError>, has_excuse: bool) -> Self {
         match AuditResult::of_answer(answer) {
             AuditResult::Passed => Self::Taken,

@@ -36,7 +36,8 @@ const TOLERATED_PENALTY: u8 = 2 * PENALTY;
 /// Most penalty points that a holder can have. So a failed holder that nobody could replace counts again after two days
 /// of passed audits.
 const MAX_PENALTY: u8 = 4 * PENALTY;
-/// Cycles in a row in which a holder may overstate its traffic before it has failed.
+/// Cycles in a row in which a holder may overstate its traffic before it has failed. A *cycle* is the time between two
+/// payments of traffic.
 const TOLERATED_MISMATCHES: u8 = 2;
 /// Least free bytes of a holder that does not count as full.
 const MIN_FREE_BYTES: u64 = 64 << 20;
@@ -87,7 +88,8 @@ pub struct Member {
 pub struct Notes {
     /// How this indexer chose the holder, or `None` if the indexer only found it among the fund's channels.
     pub choice: Option<Choice>,
-    /// The place among the fund's channels of the one with which the holder came, or `None` until it has one.
+    /// The position of the holder's first channel in the list of the fund's channels, or `None` until it has a channel.
+    /// A lower number means that the holder came earlier.
     pub seniority: Option<usize>,
     /// The part of the holder's present absence in which the indexer ran and heard other holders.
     #[serde(rename = "absent_seconds", with = "iono_time::seconds")]
@@ -105,20 +107,23 @@ pub struct Notes {
     pub inventory_audits_left: u8,
     /// The holder has said that it wants to leave.
     pub is_draining: bool,
-    /// The holder has proven a commit of the vault that the journal lacks.
+    /// The holder has shown a commit that the vault has signed and that the indexer's journal lacks. So the two
+    /// journals have forked.
     pub is_forked: bool,
-    /// The holder called the vault unpaid, has been paid in full, and has answered no audit since.
+    /// The holder called the vault unpaid, has been paid in full, and has answered no audit since. So being unpaid no
+    /// longer excuses it from taking commits.
     pub is_excuse_ended: bool,
     /// The chain's time since which the holder has called the vault unpaid, and has not taken the voucher that pays it
     /// in full.
     pub voucher_missed_since: Option<Timestamp>,
-    /// The last commit whose freed copies have been compared with what the holder keeps.
+    /// The number of the last commit whose freed copies have been compared with what the holder keeps.
     pub freed_checked_commit: u64,
     /// The chain's time at which [`Member::bytes`] was noted.
     pub measured_at: Option<Timestamp>,
-    /// The bytes times seconds for which rent was still waiting at `measured_at`.
+    /// The bytes times seconds for which the holder had got no rent yet at `measured_at`. Rent waits for an audit that
+    /// the holder passes.
     pub waiting_byte_seconds: u128,
-    /// The total of the holder's bills that is dealt with.
+    /// The running total of rent in the holder's bills, as far as the indexer has judged them.
     pub billed_rent: Option<PreciseAmount>,
 }
 
@@ -146,7 +151,8 @@ impl Member {
     /// Reads a record of either version.
     pub fn decode(record: &[u8]) -> Result<Self, FormatError> {
         decode(record).or_else(|_| {
-            // Postcard writes fields one after the other. Only the first byte of a record belongs to none.
+            // A record of the first version ends before `notes`. Postcard writes fields one after the other, so default
+            // notes can be appended, without the version byte that begins every record.
             let missing_fields = encode(&Notes::default()).split_off(1);
             decode(&[record, missing_fields.as_slice()].concat())
         })
@@ -236,8 +242,9 @@ impl Member {
         }
     }
 
-    /// Has the holder's whole list read, in one audit after the other. A journal names only the first holders of a slice,
-    /// so an index that was read from it knows of no repair. The differences are then not the holder's fault.
+    /// Begins an *inventory*: the following audits read the holder's whole list of pieces, and correct the index by it.
+    /// That is needed after the index was rebuilt from the journal. The journal names only the first holders of a
+    /// slice, and none of the later repairs, so the differences are not the holder's fault.
     pub fn begin_inventory(&mut self) {
         self.notes.listed_until = B256::ZERO;
         self.notes.inventory_audits_left = MAX_INVENTORY_AUDITS;

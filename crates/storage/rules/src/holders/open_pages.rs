@@ -1,7 +1,9 @@
-//! Remembers the page of unused copies that a holder was asked to show, until it has answered.
+//! A holder bills *unused* copies, those that were freed or released, for as long as it keeps them. So an audit can ask
+//! it to prove a random sample from a *page*, a batch of such copies. This module remembers that page until the holder
+//! has answered.
 //!
-//! Each attempt takes a new sample of those copies. A holder that has deleted some could otherwise stall, until a sample
-//! has only those that it has kept.
+//! Otherwise each attempt would take a new sample. A holder that has deleted some copies could then withhold its answer
+//! until a sample has only those that it has kept.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Ending the pay of a holder too early can lose the last copy of a piece or a commit. These rules decide which holders
 //! are *released*, which the indexer does by giving notice on their channels.
 //!
-//! Nobody is released before healthy holders have the journal and every copy. Those that have the whole journal are the
-//! *successors*.
+//! Nobody is released before healthy holders have the journal and every copy. The healthy holders that have the whole
+//! journal are the *successors*. A vault *needs* some holders for a write, and *wants* spare ones besides.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -15,8 +15,9 @@ use super::audit::Visit;
 use super::member::{Member, MemberMap};
 use super::roster::Size;
 
-/// Uncounted rent for such a time delays a release. Less is the usual lag between a holder's rounds and the audits. The
-/// upper bound keeps a holder from staying by answering each audit late.
+/// A release waits if the holder's rent has not been counted for a time in this range. A shorter time is the usual lag
+/// between a holder's own counts and the audits. The upper bound keeps a holder from staying by answering each audit
+/// late.
 const AWAITED_RENT_TIME: Range<Duration> = Duration::from_hours(2)..days(7);
 
 /// The members that get notice now. `is_data_safe` says that healthy holders alone have all wanted copies of every piece.
@@ -65,8 +66,9 @@ pub fn awaits_payment(member: &Member, is_paid: bool, now: Timestamp) -> bool {
     is_owed && member.health() == HolderHealth::Leaving && !member.is_too_expensive
 }
 
-/// A released holder cannot be chosen again for two months. So one that could serve again is kept until the vault has
-/// all the holders that it wants. For one that has to go, the spare holders are replacement enough.
+/// Whether a member may be released once the data is safe. A released holder cannot be chosen again for two months. So
+/// one that could serve again is kept until the vault has all the holders that it wants. For one that has to go, the
+/// spare holders are replacement enough.
 fn may_go(member: &Member, successors: &[&Member], size: Size, unix_now: Timestamp) -> bool {
     let is_replaced = successors.len() >= size.wanted;
     match member.health() {
@@ -78,7 +80,8 @@ fn may_go(member: &Member, successors: &[&Member], size: Size, unix_now: Timesta
         // commit, and would go on billing the pieces that the vault frees.
         HolderHealth::Leaving if member.notes.is_forked => true,
         HolderHealth::Leaving if member.is_full() || member.needs_replacement() => is_replaced,
-        // A stand-in stays for a while, or holders that come and go would use up one provider after the other.
+        // This holder is one too many, like a stand-in whose silent holder has come back. It stays until no successor
+        // has been silent for a week. Otherwise holders that come and go would use up one provider after the other.
         HolderHealth::Leaving => is_replaced && successors.iter().all(|other| other.is_steady(unix_now)),
     }
 }

@@ -44,7 +44,8 @@ impl Size {
 pub fn adopt(members: &mut MemberMap, view: &FundState) -> bool {
     let known = members.len();
     for provider in view.providers() {
-        // Channels that have ended name the holders of a closed fund, which matters only if no holder is known.
+        // A channel is lasting until it gets notice or is closed. A closed fund has only channels that have ended, so
+        // those count too if no holder is known.
         if known == 0 || view.channels_of(provider).any(Channel::is_lasting) {
             members.entry(provider).or_default();
         }
@@ -59,7 +60,8 @@ pub fn adopt(members: &mut MemberMap, view: &FundState) -> bool {
     members.len() > known
 }
 
-/// The members that get channels, in the order in which they came. The next indexer reads that order from the channels.
+/// The members that get channels, in the order in which they came. A *channel* is money of the fund that is reserved
+/// for one holder. The next indexer reads that order from the channels.
 pub fn by_seniority(members: &MemberMap) -> Vec<ProviderId> {
     let mut providers: Vec<ProviderId> = members.keys().copied().collect();
     providers.retain(|provider| !members[provider].has_closed_channel);
@@ -67,7 +69,8 @@ pub fn by_seniority(members: &MemberMap) -> Vec<ProviderId> {
     providers
 }
 
-/// Drops what only the fund's manager can keep up to date, which is all but where the holders are.
+/// Resets every member's record except for its endpoint. Only the indexer that manages the fund can keep the rest up to
+/// date.
 pub fn forget_records(members: &mut MemberMap) {
     for member in members.values_mut() {
         *member = Member { endpoint: member.endpoint.take(), ..Member::default() };

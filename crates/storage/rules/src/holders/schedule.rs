@@ -1,4 +1,5 @@
-//! Which steps of a round are due.
+//! An indexer works on a vault in *rounds*. This module says which of the less frequent steps are due in one: audits,
+//! the payment of traffic (a *cycle*), repairs and releases. A holder *counts* while its copies are relied on.
 
 use std::time::{Duration, Instant};
 
@@ -55,7 +56,8 @@ impl Schedule {
         self.repaired_with.as_deref() != Some(counted_holders) || visits.iter().any(Visit::has_answered_audit)
     }
 
-    /// Whether a paused repair has to begin anew, since pieces may now have fewer copies than those that it is at.
+    /// Whether a paused repair has to begin anew. After a new loss, some pieces may have fewer copies than those that
+    /// the repair has got to.
     pub fn has_new_losses(&self, counted_holders: &[ProviderId], visits: &[Visit]) -> bool {
         let has_failed = |visit: &Visit| visit.verdict == Some(AuditResult::Failed);
         self.repaired_with.as_deref() != Some(counted_holders) || visits.iter().any(has_failed)

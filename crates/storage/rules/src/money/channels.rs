@@ -85,7 +85,8 @@ pub fn lasting_channel(view: &FundState, payee: U160, signer: Address) -> Option
         .rfind(|channel| channel.key.payee == payee && channel.signer == signer && channel.is_lasting())
 }
 
-/// The salt of a payee's next channel. It follows from the chain, so a repeated attempt opens no second channel.
+/// The salt of a payee's next channel, the number that tells its channels apart. It follows from the chain, so a
+/// repeated attempt opens no second channel.
 pub fn next_salt(view: &FundState, payee: U160) -> U96 {
     let earlier = view.channels.iter().filter(|channel| channel.key.payee == payee);
     match earlier.map(|channel| channel.key.salt).max() {
@@ -124,7 +125,8 @@ pub enum Ending {
 }
 
 /// Decides what the fund's `manager` does with a channel. `holders` are the providers of the vault's members, and
-/// `unheard` those that have not answered this manager yet. They would lose their last vouchers with their channels.
+/// `unheard` those that have not answered this manager yet. These keep their old channels, since their last vouchers
+/// cannot be redeemed once those are closed.
 pub fn ending(
     channel: &Channel,
     view: &FundState,

@@ -1,5 +1,8 @@
 //! What a payee has earned, and how much of that the indexer has signed. Each holder has an account, and so has the
 //! indexer for its fee.
+//!
+//! A payee is paid from a *channel*, money of the fund that is reserved for it. The indexer *signs* vouchers, each for
+//! all that the channel owes so far. The payee's channels are told apart by a number, the *salt*.
 
 use alloy_primitives::aliases::U96;
 use iono_records::{Channel, FundState, PreciseAmount, TokenUnits};
@@ -66,8 +69,9 @@ impl Account {
         claimed_debt.saturating_sub(self.unsigned(view))
     }
 
-    /// Takes for earned what the owner has signed beyond the indexer's count. The owner pays only debts, so that is no
-    /// advance on later rent. The indexer calls this when it has counted all of the holder's rent and traffic.
+    /// The vault's owner can sign vouchers too. If it has signed more than the indexer has counted, this raises
+    /// `earned` to that total. The owner pays only debts, so the difference must not be taken for an advance on later
+    /// rent. The indexer calls this when it has counted all of the holder's rent and traffic.
     pub fn accept_owners_payments(&mut self, view: &FundState) {
         self.earned = self.earned.max(view.precise(self.signed));
     }

@@ -1,9 +1,9 @@
 //! An indexer that is new to a vault, or has lost its database, does not know how much rent is unpaid. It has to ask
 //! the holders, and they could exaggerate.
 //!
-//! Vouchers prove what has been paid. For the rest it has the holders' word, which it believes as far as most of them
-//! agree. A holder that was cut off has really waited longer than the others. It proves that by its last *statement*,
-//! the account that the former indexer signed with a payment.
+//! Vouchers prove what has been paid. For the rest the indexer has only the holders' word, which it believes as far as
+//! most of them agree. A holder that was cut off has really waited longer than the others. It proves that by its last
+//! *statement*, the account that the former indexer signed with a payment.
 //!
 //! No debt is taken over as an amount. It is turned into the time since which the holder is unpaid, and the usual rule
 //! of rent then pays for that time.

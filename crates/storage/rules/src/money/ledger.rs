@@ -61,7 +61,7 @@ pub struct Account {
     agreement: Agreement,
 }
 
-/// How far the holder and the indexer have agreed. A record of 0.3.0 ends before it.
+/// How far the holder and the indexer have agreed. A database record that release 0.3.0 has written lacks these fields.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Agreement {
     /// The time up to which statements have dealt with the rent.
@@ -178,9 +178,9 @@ impl Account {
         }
     }
 
-    /// The time up to which rent is settled. Pieces that had expired by then are not needed to prove the debt, since
-    /// the `billed_bytes` have earned as much since. A small debt may never be paid, so only arrears keep pieces for
-    /// more than 60 days.
+    /// The time up to which rent is settled: now, less the time in which the `billed_bytes` earn the present debt. The
+    /// holder may delete pieces that had expired by then, since the billed bytes alone prove that debt. A debt within
+    /// the credit may never be paid, so the result is at most 60 days ago unless the vault is in arrears.
     pub fn settled_until(&self, price: Price, billed_bytes: u64, view: &FundState) -> Timestamp {
         // A voucher is rounded down to the token's smallest unit.
         let debt = self.owed.saturating_sub(self.paid + view.precise(TokenUnits::ONE));
@@ -212,6 +212,7 @@ impl Account {
     /// Brings the account up to the time of `view`. `provider` is the holder's own.
     pub fn count(&mut self, usage: Usage, payment: Option<Payment>, provider: ProviderId, view: &FundState) {
         let was_unpaid = self.is_unpaid();
+        // Add the new voucher and the new usage, and sum up what all channels pay.
         let has_taken_voucher =
             payment.as_ref().is_some_and(|payment| self.keep_if_highest(payment.voucher().clone()));
         self.add_usage(usage, view);

@@ -1,4 +1,5 @@
-//! The daily limit of a vault's fund. An *automatic* limit follows the rent, and an explicit one stays.
+//! The daily limit of a vault's fund, which is the most that the indexer may reserve for holders in a day. An
+//! *automatic* limit follows the rent, and an explicit one stays.
 //!
 //! Only the owner's key can set a limit. The rent is worked out from the owner's own journal and ceiling, so the
 //! indexer cannot have it raised.
@@ -9,8 +10,8 @@ use alloy_primitives::U256;
 use iono_records::{FundState, TokenUnits};
 use iono_vault::{DATA_SHARDS, MONTH, Price, SHARDS};
 
-/// An automatic limit ends in these digits of the token's smallest unit. The contract has no other place for the
-/// choice, and every machine of the owner has to know it.
+/// An automatic limit ends in these digits of the token's smallest unit. That is how the chain records that a limit is
+/// automatic: the contract has no field for this, and every machine of the owner has to know it.
 const MARK: u64 = 777;
 const MARK_MODULUS: u64 = 1_000;
 /// The least automatic limit, in cents. It lets the indexer open the channels of the largest vault on its first day.

@@ -95,7 +95,8 @@ impl Presence {
 
     /// Notes that the holder is at work, and bills so many bytes.
     pub fn note(&mut self, bytes: u64, unix_now: Timestamp) {
-        // The next count bills all its time at the last size, so time at a smaller size counts only in part.
+        // The next count bills all its time at the last size, so time at a smaller size counts only in part. An hour at
+        // half of the new size becomes half an hour, and the other half is free.
         if bytes > self.bytes {
             let equivalent_seconds = byte_seconds(self.bytes, self.noted_time) / u128::from(bytes);
             let equivalent_time = Duration::from_secs(equivalent_seconds as u64);
@@ -169,7 +170,7 @@ pub struct Claim {
 /// What a round has shown of a holder.
 #[derive(Debug, Clone)]
 pub enum Finding {
-    /// The holder has given correct proofs for fresh questions.
+    /// The holder has given correct proofs for fresh questions, not for those of an audit that it had left unanswered.
     Proven(Claim),
     /// The holder has failed an audit.
     Failed {
@@ -258,7 +259,8 @@ impl<'a> Waiting<'a> {
         }
     }
 
-    /// Drops the time of a failed audit. Lost copies earn nothing for the rest either.
+    /// After a failed audit, drops up to `max_lost_time` of the waiting time, which is then never paid. The rest goes
+    /// on waiting, but only for the copies that the index still has at this holder.
     fn forfeit(&self, account: &mut Account, max_lost_time: Duration) -> Measure {
         let lost_until = self.now.min(self.counted_at + max_lost_time);
         account.counted_at = Some(lost_until);
@@ -341,8 +343,9 @@ impl Asked {
                     period.earlier.billed_rent.and_then(|billed| bill.total_rent.checked_sub(billed));
                 Self { rent: increase.unwrap_or(bill.rent), until: bill.counted_at }
             }
-            // A holder of 0.3.0 gives no bill, and its debt alone can be too low. It also gets a share of the pay for
-            // other holders' traffic, and takes that money for rent.
+            // A holder that runs release 0.3.0 gives no bill. The debt that it states can be too low, because it also
+            // gets a share of the pay for other holders' traffic and mistakes that money for rent. So it is taken to
+            // ask for at least the rent of its bytes.
             None => {
                 let time = view.now.saturating_duration_since(account.counted_at.unwrap_or(view.now));
                 let kept =

@@ -5,9 +5,10 @@ use iono_records::TokenUnits;
 /// What the fund needs for one holder, and what it has set aside for it.
 #[derive(Debug, Clone, Copy)]
 pub struct HolderAccount {
-    /// What the holder is owed, and has no covered voucher for.
+    /// What the holder is owed beyond the vouchers that its channel has the money for.
     pub debt: TokenUnits,
-    /// What has to stay reserved in its channel, or uploads stop.
+    /// What has to stay reserved in its channel, or uploads stop: a month's rent at the price that governance
+    /// publishes.
     pub collateral: TokenUnits,
     /// The holder's rent for 30 days.
     pub monthly_rent: TokenUnits,

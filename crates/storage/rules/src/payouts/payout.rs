@@ -60,8 +60,8 @@ pub fn statement(member: &Member, voucher: SignedVoucher) -> Statement {
 /// unpaid. `is_delivered` says whether the holder took the voucher. Returns `true` if the holder has no excuse left
 /// for its complaint: it has the voucher, or has failed to take it for too long.
 ///
-/// An honest holder takes no voucher while its RPC is down. A dishonest one could keep the voucher and deny it, so
-/// this is tolerated only for as long as an outage.
+/// An honest holder takes no voucher while its RPC is down. A dishonest one could keep the voucher and deny it. So a
+/// missed voucher is tolerated only for three days, like a holder's absence.
 pub fn note_full_payment(member: &mut Member, is_delivered: bool, now: Timestamp) -> bool {
     if is_delivered {
         return true;

@@ -71,8 +71,9 @@ pub fn must_show_unused(member: &Member) -> bool {
     member.is_silent || member.has_failed_an_audit_lately() || member.notes.voucher_missed_since.is_some()
 }
 
-/// Takes copies that a holder could not show out of the rent that waits. They may not have been counted for all of that
-/// time, so the rent of the remaining copies is never cut.
+/// Removes copies that a holder could not show from the rent that waits for its next passed audit. The missing copies
+/// may not have been counted for all of the waiting time. So no more is removed than leaves the full rent of the
+/// remaining copies.
 pub fn forfeit_missing(member: &mut Member, missing_bytes: u64, remaining_bytes: u64) {
     let excess_bytes = member.bytes.saturating_sub(remaining_bytes);
     member.bytes -= excess_bytes.min(missing_bytes);

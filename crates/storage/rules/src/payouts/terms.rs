@@ -38,7 +38,8 @@ pub struct History {
 pub struct TermsResponse {
     /// The prices that the holder asks for.
     pub prices: Prices,
-    /// What the owner or a lost database may have signed for the holder.
+    /// The holder's last voucher. The indexer may not know of it: the owner may have signed it, or the indexer itself
+    /// before it lost its database.
     pub payment: ProvenPayment,
     /// The holder's arrears and last statement, or `None` if the holder was not asked or has not answered.
     pub history: Option<History>,
@@ -90,10 +91,12 @@ pub fn has_raised_prices(member: &Member, asked_now: Prices) -> bool {
     member.asked.is_some_and(|asked| !asked_now.is_within(asked))
 }
 
-/// Treats a holder that has raised its prices, and has no piece, like a new one that has broken its offer.
+/// Treats a holder that has raised its prices, and has no piece, like a newly chosen one that asks for more than it has
+/// offered.
 ///
-/// A holder that loses its disk forgets the vault's prices, and takes it again at today's. At the old ones it would call
-/// the vault unpaid for good. Now it is replaced, and gets pieces only while no write could do without it.
+/// A holder that loses its disk forgets the vault's prices, and takes it again at today's. If it were paid the old
+/// prices, it would call the vault unpaid for good. So it gets the new ones, but is replaced, and gets pieces only
+/// while no write could do without it.
 pub fn take_anew(member: &mut Member, asked_now: Prices) {
     let offered = member.asked.replace(asked_now).unwrap_or(asked_now);
     member.notes.choice.get_or_insert(Choice { offered });

@@ -1,4 +1,4 @@
-//! A holder's account beside the indexer's, hour by hour.
+//! Runs a holder's account beside the indexer's, hour by hour, to test that both agree after outages and lies.
 
 use alloy_primitives::Bytes;
 
@@ -9,7 +9,7 @@ use crate::money::fixtures::{NOW, PRICES, TERABYTE, channel, fund, precise, vouc
 use crate::money::rent::{Claim, Finding, Measure, Period, Presence, accrue};
 
 const PROVIDER: ProviderId = ProviderId(1);
-/// They cost ten cents an hour.
+/// The bytes that the holder keeps. They cost ten cents an hour.
 const BYTES: u64 = 10 * TERABYTE;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
