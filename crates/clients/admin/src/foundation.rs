@@ -97,7 +97,8 @@ impl<'a> Foundation<'a> {
     /// Makes another account the foundation. The client's account is the present one, or an administrator.
     pub async fn replace(&self, account: Address) -> Result<Changes> {
         let chain = self.chain();
-        // An escrow has this view exactly if its foundation can change.
+        // Only an escrow contract whose foundation can change has the function `totalFeesOf`, so a revert shows an
+        // older one.
         let probe = chain.escrow().totalFeesOf(U256::ZERO, U256::ZERO).call().await;
         if probe.is_err_and(|error| revert_from_call(&error).is_some()) {
             let message =
@@ -133,7 +134,8 @@ impl<'a> Foundation<'a> {
         Ok(Delegated { provider, delegated: tokens.into(), committed_until, transactions })
     }
 
-    /// Delegates what a provider lacks of its least stake with a margin. Doing it again delegates nothing.
+    /// Delegates what a provider lacks of one and a half times its tier's minimum stake. Doing it again delegates
+    /// nothing.
     pub async fn invite(&self, provider: u32) -> Result<Invited> {
         let chain = self.chain();
         let record = Provider::load(chain, provider).await?;
@@ -142,7 +144,8 @@ impl<'a> Foundation<'a> {
         let unread = "cannot read the provider's stake";
         let owner = chain.registry().ownerOf(id).call().await.or_call("cannot read the provider's owner")?;
         let least = staking.tierStake(U256::from(record.profile.trust_tier)).call().await.or_call(unread)?;
-        // Unlike the counted stake, the pool has the delegations of this era.
+        // A delegation counts as stake only from the next era on. The pool has it at once, so a second invitation sees
+        // the first.
         let staked = staking.poolOf(id).call().await.or_call(unread)?.tokens;
         let missing = with_margin(least).saturating_sub(staked);
         let delegation = if missing.is_zero() {

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::{Limit, guardian};
 
-/// What the arbiter has as the start of a frozen judge.
+/// The value that `Arbiter` returns for a frozen judge in place of the time from which it may act.
 const FROZEN: U256 = U256::MAX;
 
 /// Whether an account may judge.

@@ -16,7 +16,8 @@ use serde::Serialize;
 
 use crate::{Limit, SPON_ID};
 
-/// Days of emission in the first mint limit: the window, its rounding, and budgets that are carried over.
+/// The first mint limit has room for the emission of this many days. That covers the limit's window of 30 days, the
+/// rounding of that window, and budgets that earlier eras have carried over.
 const EMISSION_DAYS: u64 = 45;
 /// The first mint limit also has a fiftieth of the supply.
 const SUPPLY_DIVISOR: u64 = 50;

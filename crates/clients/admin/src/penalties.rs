@@ -11,8 +11,8 @@ use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Client, Error, ErrorKind, Result};
 use serde::Serialize;
 
-/// Basis points in a whole, and one more. A share that is computed with it lies below what the contract's rounding
-/// can give.
+/// Basis points in a whole, plus one. Dividing by it gives slightly less than the share that was asked for, so the
+/// contract's rounding is not mistaken for its limit on slashes.
 const ABOVE_WHOLE_BP: u64 = 10_001;
 
 /// What a provider has done, and what it shall lose.
@@ -67,6 +67,7 @@ pub async fn punish(client: &Client, punishment: Punishment) -> Result<Punished>
     };
     let doing = format!("slash provider {provider}");
     chain.book.require(Stage::Slark)?;
+    // The contract `Penalties` slashes as one of the arbiter's judges, and a new judge may act only after a delay.
     let judge = deployed(chain.book.penalties)?;
     let start = chain.arbiter()?.judgeFrom(judge).call().await.or_call("cannot read who judges")?;
     let (_, now) = chain.head().await?;
@@ -79,7 +80,8 @@ pub async fn punish(client: &Client, punishment: Punishment) -> Result<Punished>
     Ok(Punished { provider, slashed, is_limited, transactions: vec![receipt] })
 }
 
-/// Says how long a new judge still has to wait. The start of a frozen one is too large for a time.
+/// Adds to a refusal how long a new judge still has to wait. `start` is the time from which it may act. For a frozen
+/// judge that is `U256::MAX`, which is no time and gets no hint.
 fn with_wait_for_judge(error: Error, start: U256, now: u64) -> Error {
     match u64::try_from(start) {
         Ok(start) if start > now && error.kind == ErrorKind::Refused => {

@@ -1,4 +1,8 @@
 //! The optional feeds at whose prices tenants and providers convert dollars (SP-25).
+//!
+//! A feed reads an *aggregator*, a contract with Chainlink's interface. The price that counts is the aggregator's
+//! answer, limited to a factor of 1.4 from the feed's *checkpoint*. Anyone may move the checkpoint to that price once a
+//! day.
 
 use alloy::primitives::aliases::U80;
 use alloy::primitives::{Address, U256};
@@ -26,7 +30,7 @@ pub struct Feed {
     pub price: String,
     /// What the aggregator says; `None` if it fails or its answer is too old.
     pub answer: Option<String>,
-    /// The price stays within one step of this one.
+    /// The checkpoint, from which the price differs by a factor of 1.4 at most.
     pub checkpoint: String,
     /// The unix time from which the checkpoint can move again.
     pub checkpoint_from: u64,

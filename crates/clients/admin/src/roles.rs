@@ -102,7 +102,8 @@ pub(crate) async fn has_in(chain: &Chain, manager: Address, role: Role, account:
     Ok(membership.isMember)
 }
 
-/// A proposal may have passed without notice while votes decided nothing.
+/// Fails if a proposal can still be executed. While votes decided nothing, one may have passed without anybody
+/// noticing, and the hand-over would give it effect.
 async fn refuse_open_proposals(client: &Client) -> Result<()> {
     let proposals = client.governance().await?.proposals().await?;
     let Some(open) = proposals.iter().find(|proposal| !proposal.state.has_ended()) else { return Ok(()) };

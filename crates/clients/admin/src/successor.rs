@@ -1,4 +1,8 @@
 //! Names the next market, and hands the authority over SPON to it.
+//!
+//! Governance first *names* a successor in the contract `Successions`, which all markets of a chain share. That begins
+//! a *notice*, during which governance can withdraw the successor and stakers can leave. After it, anybody can carry
+//! out the handover.
 
 use alloy::primitives::{Address, B256, hex};
 use alloy::providers::Provider as _;
@@ -47,7 +51,7 @@ pub async fn name(client: &Client, deployer: Address) -> Result<Vec<StepReceipt>
         .await?
         .is_some_and(|named| named.deployer == deployer && named.status == SuccessionStatus::Announced);
     if !is_named {
-        // Otherwise the successor's administrator could mint up to the cap at once.
+        // SPON needs a mint limit first. Without one, the successor's administrator could mint up to the cap at once.
         steps.extend(minting::first_limit_step(chain).await?);
         let notice = notice_seconds(chain).await?;
         let call = ISuccessions::nameCall { market: chain.book.access_manager, successor, notice };
@@ -86,11 +90,13 @@ pub async fn hand_over(client: &Client) -> Result<Vec<StepReceipt>> {
     }
 }
 
-/// Refuses a market that has another SPON, or that would stop this one's eras.
+/// The market of `deployer` as a successor. Refuses one that has another SPON, or that would stop this market's eras,
+/// because it does not let their contract mint.
 async fn fitting_successor(chain: &Chain, deployer: Address) -> Result<Successor> {
     let book = &chain.book;
     let authority = address_of(deployer, "AccessManager");
-    // The address book leaves out a stage that is partly installed, whose rules would then stay behind and mint.
+    // The address book leaves out a stage that is partly installed. The handover would then miss that stage's
+    // `RewardRules`, whose emission would stay with this market and go on minting.
     let rules = book.deployer.map(|own| address_of(own, "RewardRules"));
     if let Some(rules) = rules.filter(|_| book.reward_rules.is_none())
         && has_code(chain, rules).await?
@@ -133,7 +139,7 @@ async fn has_code(chain: &Chain, address: Address) -> Result<bool> {
     Ok(!code.or_fail(ErrorKind::Rpc, format_args!("cannot look for a contract at {address}"))?.is_empty())
 }
 
-/// A call of an address without code would succeed, and do nothing.
+/// Fails if the chain has no contract of successions. A call of an address without code would succeed, and do nothing.
 async fn require_contract(chain: &Chain) -> Result<()> {
     if has_code(chain, ADDRESS).await? {
         return Ok(());

@@ -34,7 +34,7 @@ const CENTS_PER_DOLLAR: u128 = 100;
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct AbuseEnds {
-    /// Number of the leases that it has ended so.
+    /// Number of the leases that the provider has ended for abuse.
     pub ended: u64,
     /// Number of all its recent leases, running or ended.
     pub leases: u64,
@@ -82,8 +82,9 @@ impl AbuseEnds {
         Ok(by_provider.into_iter().map(|(provider, leases)| (provider, Self::weigh(&leases))).collect())
     }
 
-    /// A lease weighs its rent. A rival that provokes such ends has to pay that rent to its victim, and a provider that
-    /// hides them among leases of its own pays the market's fees.
+    /// Computes the chance of being left out: the weight of the leases that were ended for abuse, divided by that of
+    /// all leases plus a base of trust. A lease weighs its rent. So a rival that provokes such ends has to pay that
+    /// rent to its victim, and a provider that hides them among leases of its own pays the market's fees.
     fn weigh(leases: &[CountedLease]) -> Self {
         let weight_cents = |lease: &CountedLease| lease.rent_cents.min(MAX_WEIGHT_CENTS);
         let ended = leases.iter().filter(|lease| lease.is_ended_for_abuse);
@@ -141,7 +142,8 @@ async fn read_settled(chain: &Chain, leases: &[(u64, LeaseWords)]) -> Result<Vec
 /// and an update raises the rate of a lease that has cost next to nothing. `price` is that of a whole token, as in
 /// [`Tokens`].
 fn rent_cents(words: &LeaseWords, settled: Settled, price: u128) -> u64 {
-    // A provider can take back what is not settled without a fee, so that counts only against it.
+    // A provider can take back unsettled time without paying a fee, so that time would be free weight. It counts only
+    // where it is against the provider: in a lease that was ended for abuse.
     let unsettled_seconds = if is_ended_for_abuse(words) { words.payable_seconds() } else { 0 };
     let seconds = settled.seconds.saturating_add(unsettled_seconds);
     let units = words.rate().gross(seconds, words.decimals).saturating_add(settled.before_update);

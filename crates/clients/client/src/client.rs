@@ -33,14 +33,22 @@ pub struct Client {
     pub(crate) transactor: Transactor,
     settings: Arc<Settings>,
     on_event: EventHandler,
+    /// What registries have lately said about images.
     images: Arc<InspectedImages>,
+    /// The tenant's own images that were last unpacked for uploads.
     exports: Arc<Mutex<RecentExports>>,
+    /// The spending keys that were read, by their escrow account.
     pub(crate) known_keys: Arc<KnownKeys>,
+    /// See [`Client::with_image_folder`].
     pub(crate) image_folder: Option<Arc<Path>>,
     attested_only: bool,
+    /// Whether only providers that renew leases may win this client's orders.
     pub(crate) renewable_only: bool,
+    /// The renewal that the tenant asks for the leases of this client's orders.
     pub(crate) renewal_plan: Option<RenewalPlan>,
+    /// Set if this client orders through a spending key, in one of the key's groups of orders.
     pub(crate) group_claim: Option<GroupClaim>,
+    /// Fills the volumes of new leases whose manifests ask for a restore.
     pub(crate) restorer: Option<Arc<dyn Restorer>>,
 }
 
@@ -109,8 +117,9 @@ impl Client {
         Self { attested_only: true, ..self.clone() }
     }
 
-    /// A clone for a command that a person may repeat. If the user operation of an interrupted order has happened
-    /// meanwhile, the next order fails once and says so.
+    /// A clone for a command that a person may repeat. An order that was sent as a user operation can still be placed
+    /// after its command was interrupted. If that has happened, the next order fails once and says so, so that the
+    /// person does not rent twice.
     #[must_use]
     pub fn refusing_repeated_orders(&self) -> Self {
         Self { transactor: self.transactor.refusing_repeated_orders(), ..self.clone() }
@@ -131,12 +140,13 @@ impl Client {
         Self { image_folder: Some(folder.into()), ..self.clone() }
     }
 
-    /// Whether it comes from [`Client::attested_only`].
+    /// Whether this client was made by [`Client::attested_only`].
     pub fn is_attested_only(&self) -> bool {
         self.attested_only
     }
 
-    /// The requested escrow wallet, else the configured one.
+    /// The requested escrow wallet, else that of the spending key in whose group the client orders, else the configured
+    /// one.
     pub(crate) fn wallet(&self, asked: Option<u64>) -> Option<u64> {
         asked.or(self.group_claim.map(|claim| claim.wallet)).or(self.settings.wallet)
     }

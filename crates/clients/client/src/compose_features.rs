@@ -1,5 +1,6 @@
-//! What a Compose file needs of a provider to mean what it means to Docker. A provider without these features still runs
-//! the file. So an order goes to those that have them, and if there are none, the tenant is told before it is paid.
+//! The features that a provider needs in order to run a Compose file as Docker would. A provider without them still
+//! runs the file, but differently. So an order goes to those that have them, and if there are none, the tenant is told
+//! before the order is paid.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +15,11 @@ use crate::remote::RemoteLease;
 /// A feature that a service of a Compose file asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ComposeFeature {
+    /// Other services reach a service under further host names, such as `my_db`.
     Aliases,
+    /// A health check sends the header `Host` that the file implies.
     ReadyHost,
+    /// A new volume begins with the image's files at its path.
     FilledVolumes,
 }
 
@@ -33,7 +37,7 @@ impl ComposeFeature {
         wanted
     }
 
-    /// How a provider states it.
+    /// The name under which a provider lists this feature.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Aliases => Hosting::COMPOSE_ALIASES,
@@ -42,7 +46,7 @@ impl ComposeFeature {
         }
     }
 
-    /// The warning for a lease without it.
+    /// The warning for a lease whose provider lacks this feature.
     pub(crate) fn lack(self) -> Event {
         let difference = match self {
             Self::Aliases => {

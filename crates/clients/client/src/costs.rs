@@ -2,6 +2,9 @@
 //!
 //! A cost is money that has gone to somebody else, or that a lease owes for time that has passed. Deposits, reserves and
 //! budgets are still the account's.
+//!
+//! The modules below each add one kind of cost to a `Ledger`. What the RPC cannot give exactly is noted there as a
+//! [`Gap`], which the report shows.
 
 mod calls;
 mod csv;
@@ -54,6 +57,8 @@ impl Client {
         let payer = Payer::new(self, self.address().await?);
         // All state is read before any logs, since nodes keep that of the head only for 128 blocks.
         let (rentals, mut window) = rent::Rentals::read(self).await?;
+
+        // The period, by the chain's clock.
         let until = until.unwrap_or(Day::of(window.now));
         let since = match since {
             Since::Launch => None,
@@ -64,11 +69,16 @@ impl Client {
             let message = format!("the period begins on {since}, after its end on {until}");
             return Err(Error::new(ErrorKind::Usage, message).hint("name an earlier day with --since"));
         }
+
+        // The rest of the state: the funds of vaults and VPN passes, and the spending keys.
         let funds = funds::of(self.chain(), payer.account).await?;
         let keys = self.usable_spending_keys().await?;
         window.narrow(since, until).await?;
         let mut ledger = Ledger::new(since, until);
         let paid_by_funds = funds::paid_in_period(&funds, &window).await;
+
+        // The order matters: keys and functions rename the leases that `rent` has entered, and gas counts only for
+        // subjects that the ledger has already.
         rent::add(self, rentals, &keys, &window, &mut ledger).await?;
         keys::label(&keys, &mut ledger).await?;
         funds::add(&funds, paid_by_funds, &window, &mut ledger).await?;

@@ -189,7 +189,7 @@ impl OrderDraft {
         Ok(Self { plan, token: token.clone(), rate, duration, region, flags, provider_filter, notes })
     }
 
-    /// Makes it a direct order.
+    /// Allows only this provider, which makes the order a direct one.
     pub(crate) fn allow_only(&mut self, provider: u32) {
         self.flags &= !order_flags::DENY_LIST;
         self.flags |= order_flags::ALLOW_LIST;
@@ -289,7 +289,9 @@ pub(crate) fn spec(plan: &OrderPlan, manifest_hash: B256) -> Spec {
     }
 }
 
-/// Number of bracket steps, as `Bracket.stepsOf` of the contracts counts them.
+/// The size of an order in steps, as `Bracket.stepsOf` of the contracts counts them. For each step the wallet has to
+/// hold one *bracket*, $15 by default. A step is 8 cores, 32 GiB of memory and 512 GiB of disk. With GPUs it is 32
+/// cores, 128 GiB and 1 TiB, and each GPU takes one, two or four steps by its tier.
 pub(crate) fn bracket_steps(resources: &Resources) -> u64 {
     let largest = |cpu: u32, memory: u32, storage: u32| {
         let steps = [

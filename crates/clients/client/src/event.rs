@@ -50,7 +50,8 @@ pub enum Event {
     RateRaisedMeanwhile { lease: u64, locked: Amount },
     /// A lease has a higher rate, and it is unknown whether that shortens a renewal.
     RenewalNotReviewed { lease: u64, error: Error },
-    /// A lease will renew, but each period may pay the provider's gas many times.
+    /// A lease will renew at a rate that could not be lowered. A rate spreads the provider's gas over the ordered time,
+    /// so the renewals may pay that gas many times.
     RenewalKeepsRate { lease: u64, error: Error },
     /// All suitable providers are busy, and the order is put off.
     WaitingForRoom { seconds: u64 },
@@ -185,7 +186,8 @@ pub enum Event {
     ForwardFailed { port: u16, error: Error },
     /// The volumes of a lease that had ended before it was closed may still be at the provider.
     VolumesNotDeleted { lease: u64, error: Error },
-    /// A lease is extended, but the added time may pay the provider's gas again.
+    /// A lease is extended, but its rate could not be lowered. A rate spreads the provider's gas over the ordered time,
+    /// so the added time may pay that gas again.
     RateNotLowered { lease: u64, error: Error },
     /// After a new rate, the provider may no longer close the lease when its workload has ended.
     CompletionLost { lease: u64, error: Error },
@@ -207,11 +209,12 @@ pub enum Event {
     Voted { votes: Spon },
     /// The status of a light node lacks its announced prices.
     AnnouncementUnreadable { reason: String },
-    /// Another operation of the same key uses what this one needs.
+    /// The operation waits for a lock that another operation of the same key holds.
     WaitingForTurn,
     /// Logs take many requests, and are cached as they are read.
     LongHistory,
-    /// Blocks of `total` are read. Without a total, records of the contracts are searched.
+    /// `done` of `total` blocks are read. Without a total, a contract's records are searched, and `done` is the last
+    /// id.
     ReadingHistory { done: u64, total: Option<u64> },
     /// Only the newest logs were read for a list.
     OlderLogsSkipped { what: &'static str },

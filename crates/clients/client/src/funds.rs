@@ -1,4 +1,7 @@
 //! An account's tokens and its escrow wallets (SP-17).
+//!
+//! A *wallet* is what users know as an escrow account: a numbered balance in the contract `Escrow`. Open orders
+//! *reserve* a part of it, leases *lock* a part, and the rest is *free*.
 
 mod account_code;
 pub(crate) mod delegates;
@@ -106,7 +109,8 @@ impl Client {
 
     /// The account's escrow wallets and those of its [usable keys](Client::usable_spending_keys), lowest number first.
     pub async fn wallets(&self) -> Result<Vec<EscrowWallet>> {
-        // A match or a refund moves money between what is free, reserved and locked.
+        // A match or a refund moves money between what is free, reserved and locked, so all three are read at one
+        // block.
         self.read_preferring_snapshot(Self::read_wallets).await
     }
 

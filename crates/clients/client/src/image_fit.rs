@@ -1,5 +1,10 @@
 //! Whether a provider's machines can run a manifest's images. The chain knows nothing of images, so the tenant compares
 //! them with what providers state, and keeps the others out of its order.
+//!
+//! A provider states a *platform* for each kind of machine that it has: the processor, and any card with its driver. A
+//! *misfit* is the reason why a machine cannot run the manifest. A *host* runs leases on its own machines, and a
+//! *gateway* passes them to its light nodes. An *upload* is an image that the tenant sends itself, for which the
+//! provider needs *room*.
 
 mod cuda;
 mod inspect;
@@ -24,7 +29,7 @@ use crate::offers::{Offers, ProviderOffer};
 
 /// The processors for which providers' programs are built.
 const PROVIDER_ARCHITECTURES: [&str; 2] = ["amd64", "arm64"];
-/// The dimension of a provider that takes no uploaded images.
+/// The [`Misfit::dimension`] of a provider that takes no uploaded images, or has too little room for them.
 const UPLOADS: &str = "uploads";
 /// Largest number of providers whose reasons are shown.
 const MAX_REASONS: usize = 5;
@@ -98,7 +103,8 @@ impl ImageNeeds {
         Self { has_uploads: true, ..Self::default() }
     }
 
-    /// Whether only a provider that says so can run the manifest.
+    /// Whether the tenant uploads an image, so that only a provider that states that it takes uploads can run the
+    /// manifest.
     pub(crate) fn has_uploads(&self) -> bool {
         self.has_uploads
     }
@@ -128,7 +134,8 @@ impl ImageNeeds {
         is_unserved.then(|| Misfit { dimension: UPLOADS, reason: "it takes no uploaded images".to_owned() })
     }
 
-    /// This counts only for new leases, since an image that runs needs no blobs.
+    /// The misfit of a provider with too little room for the uploads. It counts only for new leases, since an image
+    /// that runs needs no upload.
     fn misfit_of_room(&self, room_bytes: u64) -> Option<Misfit> {
         let room = format_bytes(room_bytes);
         let reason =
@@ -174,8 +181,10 @@ impl ImageNeeds {
         }
     }
 
-    /// A gateway may choose any of its light nodes. But one odd light node must not shut a whole subnet, so if no gateway
-    /// is safe, those with a fitting light node stay. The winner is compared once more before it gets the manifest.
+    /// The gateways that should not bid, by the platforms of their light nodes. A gateway may choose any of its light
+    /// nodes, so it is *safe* only if none of them is a misfit. But one odd light node must not shut out a whole
+    /// subnet, so if no gateway is safe, those with a fitting light node stay. The winner is compared once more before
+    /// it gets the manifest.
     fn left_out_gateways(&self, gateways: &BTreeMap<u32, Vec<Platform>>) -> LeftOut {
         let first_misfit =
             |platforms: &[Platform]| platforms.iter().find_map(|platform| self.misfit(platform));
@@ -189,7 +198,8 @@ impl ImageNeeds {
         LeftOut(misfits)
     }
 
-    /// Likewise, one small light node keeps its gateway out only if another gateway has room on all of its own.
+    /// The gateways that should not bid, by the room of their light nodes for uploads. One small light node keeps its
+    /// gateway out only if another gateway has room on all of its light nodes.
     fn gateways_without_room(&self, gateways: &BTreeMap<u32, Vec<u64>>) -> LeftOut {
         let is_any_safe = gateways.values().any(|rooms| rooms.iter().all(|room| *room >= self.upload_bytes));
         let misfits = gateways.iter().filter_map(|(id, rooms)| {
@@ -257,7 +267,8 @@ impl ServiceNeeds {
         Some(Misfit { dimension: "cuda", reason: format!("it has {platform}, and {image} requires {shown}") })
     }
 
-    /// Engines fall back to the build for a processor's 32-bit predecessor.
+    /// The requirements of the image's build for a processor; `None` if it has no such build. Engines fall back to the
+    /// build for a processor's 32-bit predecessor.
     fn build_for(&self, architecture: &str) -> Option<&Vec<String>> {
         let Some(builds) = &self.builds else { return Some(&self.own_requirements) };
         builds.get(architecture).or_else(|| match architecture {

@@ -7,6 +7,8 @@
 //! [`Client::resume`] finds that one, and no second lease comes of it. [`Lease::extend`](crate::Lease::extend) pays for
 //! more time. [`Order::end`](crate::Order::end) ends an order or its lease in any state, and [`Client::end_deployment`]
 //! does so for a record, whose order a re-org may have given another number.
+//!
+//! An order is *void* if it has ended without a match.
 
 mod race;
 mod rental;
@@ -37,7 +39,8 @@ pub enum Selection {
 pub struct Workload {
     /// What runs.
     pub manifest: Manifest,
-    /// Price, duration, admitted providers and the time limit of each order. None is placed again after that time.
+    /// Price, duration, admitted providers and the time limit of each order. No further order is placed once that time
+    /// has passed since the first.
     pub options: OrderOptions,
     /// The most that the lease may cost with its fees, in the token's smallest unit. An order without a bid costs
     /// nothing, so this also bounds all orders together.

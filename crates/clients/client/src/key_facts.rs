@@ -19,7 +19,8 @@ pub(crate) struct KeyFacts {
 /// The keys that a client has read, by wallet.
 pub(crate) type KnownKeys = Mutex<BTreeMap<u64, KeyFacts>>;
 
-/// The group in which a client orders, and the claim under which it does.
+/// The group of a spending key in which a client lists its orders, such as the replicas of a service. Only one program
+/// may order in a group: the key refuses the orders unless `controller` is the id that has claimed it last.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct GroupClaim {
     pub(crate) wallet: u64,

@@ -1,5 +1,9 @@
 //! What an account's budgets have paid for calls of functions. Money leaves a budget in three ways: when a node joins,
 //! when a call ends on the chain, and when a node settles other calls.
+//!
+//! A *budget* is money in `FunctionBook` from which one caller's calls of one function are paid. A *request* is a call
+//! that is made on the chain, and a *trigger* is a schedule or a log that calls a function at its owner's cost. Calls
+//! over HTTP are paid when a node settles them, and a deposit for them pays the nodes a *key fee*.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +33,7 @@ type Book = IFunctionBook::IFunctionBookInstance<DynProvider>;
 #[derive(Default)]
 struct Budgets {
     ids: BTreeSet<B256>,
+    /// Whether one of the budgets pays for calls that are made on the chain.
     pays_requests: bool,
 }
 
@@ -65,7 +70,8 @@ pub(super) async fn add(payer: &Payer, window: &Window<'_>, ledger: &mut Ledger)
     window.book(payments, ledger).await
 }
 
-/// The contract has no list of a payer's budgets, so its events name them.
+/// The functions that the account owns or has budgets for, each with those budgets. The contract has no list of a
+/// payer's budgets, so they are found by their events.
 async fn budgets_by_function(
     book: &Book,
     payer: &Payer,
@@ -110,7 +116,8 @@ impl Function<'_> {
         self.info.owner == self.account
     }
 
-    /// A node that has pruned its logs answers with none, so it is asked for one that is known to exist.
+    /// Whether the RPC still has the function's logs. A node that has pruned its logs answers with none, so it is asked
+    /// for one that is known to exist.
     async fn has_logs(&self) -> bool {
         let creation = filter::<FunctionCreated>(*self.book.address(), [Some(self.id), None, None]);
         let query = LogQuery::new(creation, self.info.createdIn..=self.info.createdIn);
@@ -162,7 +169,8 @@ impl Function<'_> {
         Ok(payments)
     }
 
-    /// A request can be expired at any later time, so those from before the period count too.
+    /// The payer of each request, by the id of its call. A request can be ended as expired at any later time, so those
+    /// from before the period are read too.
     async fn payers_of_requests(&self, ledger: &mut Ledger) -> Result<BTreeMap<B256, Address>> {
         let requests = filter::<Requested>(*self.book.address(), [Some(self.id), None, None]);
         let blocks = self.info.createdIn..=self.window.last_block;

@@ -18,7 +18,8 @@ pub(super) struct Forfeit {
 }
 
 impl Forfeit {
-    /// It counts in the block in which the order's bidding closed, or in `head` if that block is still to come.
+    /// The forfeit as a payment. It counts in the block in which the order's bidding closed, or in `head` if that block
+    /// is still to come.
     pub(super) fn payment(&self, head: u64) -> Payment {
         let sums = Sums { fees: self.units, ..Sums::default() };
         Payment { block: self.words.close_block.min(head), subject: Subject::Lease(self.order), sums }

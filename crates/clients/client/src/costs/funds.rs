@@ -1,5 +1,6 @@
-//! What the funds of vaults and VPN passes have paid. Each has an escrow account, which its payees charge. The logs
-//! have the days, and the state has the sums, so an RPC that gives no logs loses no payment.
+//! What the funds of vaults and VPN passes have paid. A fund has an escrow account, which its payees charge, and a
+//! *channel* for each payee. The logs tell on which days it paid, and the contract's state has the sums, so an RPC that
+//! gives no logs loses no payment.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +49,8 @@ pub(super) async fn of(chain: &Chain, owner: Address) -> Result<Funds> {
         .collect())
 }
 
-/// `paid` is the result of [`paid_in_period`].
+/// Adds what the funds have paid to the ledger. `paid` is the result of [`paid_in_period`], which shows what the logs
+/// lack.
 pub(super) async fn add(
     funds: &Funds,
     paid: Result<BTreeMap<Subject, U256>>,

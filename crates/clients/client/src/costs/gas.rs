@@ -1,5 +1,9 @@
 //! The gas of an account and of the signers of its spending keys. A transaction counts for the first of the account's
 //! subjects that its logs mention.
+//!
+//! A *subject* is what a cost was for, such as a lease, a fund or a function. A log *mentions* the id in its first
+//! indexed value. A *signer* is the account that uses a spending key. The key's owner sends it money for gas, so its
+//! gas is the owner's cost.
 
 #[cfg(test)]
 mod tests;
@@ -25,9 +29,10 @@ use crate::client::Client;
 use crate::leases::many_order_words;
 use crate::spending_keys::SpendingKey;
 
-/// A signer that sends its gas money back keeps the margin of that transfer, which is below this multiple of its cost.
+/// A signer that sends its gas money back has to keep a margin for that transfer. A rest up to this multiple of the
+/// transfer's cost counts as such a margin, and so as lost to the owner.
 const MAX_REST_MULTIPLE: u64 = 20;
-/// A lease's status waits no longer for its gas.
+/// How long the status of a lease waits for the gas that the lease has cost.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the account's transactions can be about.
@@ -72,6 +77,7 @@ pub(super) async fn add(
                 });
             }
         }
+        // If the signer's last transaction has returned its gas money, the rest that it kept is a cost too.
         if let Some(last) = sent.found.last().filter(|last| last.recipient == Some(owner.account)) {
             let rest = stranded_rest(balances(chain, account).await?, last.gas());
             payments.push(Payment { block: last.block, subject: key, sums: of_signer(rest) });
@@ -127,7 +133,7 @@ impl Purposes<'_> {
         let mentioned = transaction.mentions.iter().filter_map(|mention| self.subject_in(mention));
         let funded = transaction.recipient.and_then(|recipient| self.signers.by_account.get(&recipient));
         let subjects = mentioned.chain(funded.map(|signer| Subject::Key(signer.key)));
-        // A call that goes through a key is about the lease.
+        // A call that goes through a spending key mentions the key too, but is about the lease. So keys come last.
         subjects
             .filter(|subject| ledger.is_open(*subject))
             .min_by_key(|subject| matches!(subject, Subject::Key(_)))

@@ -1,4 +1,7 @@
 //! An account's spending keys: the names that they give to leases, and the signers whose gas their owner pays.
+//!
+//! A *signer* is the account that uses a spending key, and the owner can replace it. A key lists its orders in named
+//! *groups*. A service's groups have its name after a prefix, which is how its leases are recognised.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +41,7 @@ pub(super) async fn label(keys: &[SpendingKey], ledger: &mut Ledger) -> Result<(
             for order in key.orders_of(group, 0).await? {
                 ledger.rename(Subject::Lease(order), Service::Service, name);
             }
-            // A service that has a key of its own gives it its name.
+            // A key that has the name of a service is that service's own, so its gas counts for the service.
             if name == key.name() {
                 service = Service::Service;
             }
@@ -66,7 +69,8 @@ pub(super) async fn signers(owner: &Payer, keys: &[SpendingKey], window: &Window
         for (account, signer) in &namings {
             signers.entry(*account).or_insert(*signer);
         }
-        // A key logs its first signer when it is created, even if that is nobody. So a key without a log lacks some.
+        // A key logs its first signer when it is created, even if that is nobody. So if a key has no log, the RPC has
+        // left some out, and only its present signer is known.
         for key in group.iter().filter(|key| namings.iter().all(|(_, signer)| signer.key != key.contract())) {
             is_complete = false;
             if let Some(account) = key.info().await?.signer {

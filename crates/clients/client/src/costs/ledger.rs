@@ -1,4 +1,7 @@
 //! The costs of a period by day and by what they were for, as they are collected.
+//!
+//! The `Ledger` here is a tally in memory, and has nothing to do with a payee's ledger in escrow. It has a page for
+//! each *subject* that the account pays for, such as a lease or a fund. `Service` means the kind of such a subject.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

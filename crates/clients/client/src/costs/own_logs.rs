@@ -10,7 +10,8 @@ use iono_reader::chain::{BlockRanges, History, Limit, LogQuery, SentNotes};
 use super::window::Window;
 use crate::client::Client;
 
-/// Only logs have these facts, so their read may be long: a year of two-second blocks in ranges of 1,000.
+/// The most requests for ranges of blocks that one read may take. The contracts' state does not have what these logs
+/// tell, so the limit is high: a year of two-second blocks in ranges of 1,000.
 pub(super) const MAX_RANGES: u64 = 20_000;
 /// Up to this number of ranges, all blocks are searched.
 const QUICK_RANGES: u64 = 50;
@@ -50,7 +51,8 @@ impl Payer {
         let all_blocks = chain.book.start_block..=window.head;
         let code =
             chain.rpc.get_code_at(self.account).await.or_fail(ErrorKind::Rpc, "cannot read the account")?;
-        // Other code also acts in the transactions of others, which no nonce counts.
+        // An account with any other code than that for user operations can also act within the transactions of others.
+        // No nonce counts those, so its blocks cannot be listed.
         let sends_operations = chain.book.paymaster.is_some() && delegate_in(&code) == Some(ACCOUNT_CODE);
         if !code.is_empty() && !sends_operations {
             return Ok(all_blocks.into());

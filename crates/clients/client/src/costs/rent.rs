@@ -51,17 +51,20 @@ struct Charge {
     units: U256,
 }
 
+/// A lease with its order, and what it has paid. `order` and `words` are the contracts' records of the two.
 struct Rental {
     order: OrderWords,
     words: LeaseWords,
     /// The price of the settled seconds, which differs from their payments by rounding.
     settled_price: U256,
-    /// Markets of early releases do not keep what was paid before a lease was changed.
+    /// Whether `settled_price` covers the lease's whole time. Markets of early releases do not keep what was paid
+    /// before a lease was changed.
     is_price_whole: bool,
     settlements: Vec<Charge>,
 }
 
 impl Rental {
+    /// When the provider confirmed the lease, in unix seconds; `None` if it has not, in which case `settled_to` is 0.
     fn started_at(&self) -> Option<u64> {
         (self.words.settled_to != 0).then(|| self.words.end.saturating_sub(self.words.duration.into()))
     }
@@ -95,6 +98,7 @@ impl Rental {
         self.words.settled_to > since && !self.has_all_settlements()
     }
 
+    /// The lease's costs by day: its settled time, the time that it owes until `now`, and the match fee.
     fn by_day(&self, now: u64) -> BTreeMap<Day, Sums> {
         let words = &self.words;
         let start = self.started_at().unwrap_or(now.min(words.end));
@@ -257,7 +261,9 @@ async fn view_leases<C: SolCall>(
     answers.or_fail(ErrorKind::Rpc, "cannot read the leases")
 }
 
-/// `wallets` is set if the group is a run of all orders of these escrow accounts. Then it only grows by new orders.
+/// Adds the logged settlements of the leases in `group` to their rentals. `wallets` is set if the group is a
+/// consecutive part of all orders of these escrow accounts. Such a group changes only by getting new orders, so its
+/// cached logs stay valid.
 async fn read_settlements(
     window: &Window<'_>,
     group: &[u64],

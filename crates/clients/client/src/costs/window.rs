@@ -13,9 +13,11 @@ use super::ledger::{Ledger, Payment};
 
 /// Largest number of values for one topic of a filter. Geth takes 1,000.
 pub(super) const MAX_TOPICS: usize = 500;
-/// Ranges of logs that one read may take where the state has the sum too. A free plan answers them in some minutes.
+/// The most requests for ranges of logs that one read may take, where the contracts' state has the sum too. An RPC's
+/// free plan answers that many in some minutes.
 const MAX_RANGES: u64 = 2_000;
 
+/// The period whose costs are read, as a range of blocks.
 pub(super) struct Window<'a> {
     pub(super) chain: &'a Chain,
     /// The beginning of the period in unix seconds.
@@ -99,7 +101,8 @@ impl<'a> Window<'a> {
     }
 }
 
-/// Which of some ascending blocks to ask for their time next. Those between two blocks of one day need no request.
+/// Which of some ascending blocks to ask for their time next; `days` has those that are known. This is a bisection: a
+/// block between two blocks of one day is of that day too, and needs no request.
 fn blocks_to_date(blocks: &[u64], days: &BTreeMap<u64, Day>) -> Vec<u64> {
     if days.is_empty() {
         return blocks.first().into_iter().chain(blocks.last()).copied().collect();

@@ -23,7 +23,8 @@ pub(crate) async fn follow_links(image: &str, platform: Option<&str>, path: &Pat
     Ok(path)
 }
 
-/// The container is never started, but Docker creates none without a command.
+/// Creates a container whose files can be read, and returns its id. It is never started, but Docker creates none
+/// without a command.
 async fn create_container(image: &str, platform: Option<&str>) -> Result<String> {
     let mut create = command(&["create"]);
     create.args(platform.map(|platform| format!("--platform={platform}")));

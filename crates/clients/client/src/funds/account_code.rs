@@ -1,4 +1,4 @@
-//! The way back from a delegation, which made the key's account obey code.
+//! Undoes the delegation by EIP-7702 that gave a key's account code, so that a paymaster could pay its gas.
 
 use alloy::primitives::{Bytes, U256};
 use alloy::providers::Provider as _;
@@ -30,6 +30,8 @@ impl Client {
             )
             .hint("use the wallet that has the key"));
         };
+        // The change of code has to travel with a transaction. That one sets the paymaster's allowance to zero, or does
+        // nothing if no paymaster takes a token.
         let paymaster = chain.book.paymaster.as_ref();
         let step = match paymaster.and_then(|paymaster| Some((paymaster.address, paymaster.token?))) {
             Some((spender, token)) => {

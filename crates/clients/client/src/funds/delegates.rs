@@ -1,4 +1,4 @@
-//! Access of other accounts to a wallet's leases.
+//! Access of other accounts, the *delegates*, to the leases of a wallet, which is an escrow account.
 
 use std::collections::BTreeSet;
 

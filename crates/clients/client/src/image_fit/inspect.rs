@@ -87,7 +87,8 @@ async fn needs_of(client: &Client, service: &Service, model: GpuModel) -> Option
     })
 }
 
-/// The toolkit sees only containers with GPUs, and in them the manifest's variables replace the image's.
+/// What a service requires of NVIDIA's driver; `environment` has its image's variables. NVIDIA's container toolkit sees
+/// only containers with GPUs, and in them the manifest's variables replace the image's.
 fn requirements(service: &Service, mut environment: Environment) -> Vec<String> {
     if service.resources.gpu.is_none() {
         return Vec::new();

@@ -1,4 +1,8 @@
 //! Makes own images with `docker build` and `docker pull`.
+//!
+//! An *own* image is one that the tenant uploads to its provider. A build starts from a Dockerfile or an image, and
+//! applies each *addition*, an instruction or a copy of local files, as a `docker build` of its own. A copy may stand
+//! in for a bind mount, since a provider cannot mount the tenant's folders.
 
 use std::io;
 use std::path::Path;
@@ -65,6 +69,8 @@ impl Builder<'_> {
         };
         for addition in &wanted.additions {
             let mut owner = None;
+            // A copy that stands in for a bind mount has to hide the image's files at its path as the mount would, and
+            // to belong to the service's user if the mount is writable.
             if let Addition::Copy { target, .. } = addition
                 && let Some(mount) = wanted.bind_mounts.get(target)
             {
@@ -89,7 +95,8 @@ impl Builder<'_> {
     }
 
     async fn owner_option(&self, image: &str, user_of_service: Option<&str>) -> Result<Option<String>> {
-        // Docker may not have pulled the image yet.
+        // Docker may not have pulled the image yet. A step that changes nothing makes it do so, and its result is
+        // inspected.
         let unchanged = Addition::Instruction(String::new());
         self.run_own_step(|folder| write_step(folder, image, &unchanged, None)).await?;
         Ok(owner_option(user_of_service, &docker::inspect(self.tag).await?))
@@ -155,7 +162,8 @@ fn write_step(
             format!("{copy} {}", json!([".", target]))
         }
         Addition::Copy { source, target } => {
-            // Its own folder may be large, or its `.dockerignore` may name it.
+            // The file is copied into the empty folder, since its own folder may be large, or have a `.dockerignore`
+            // that names the file.
             std::fs::copy(source, folder.join("file"))
                 .map_err(|error| io::Error::other(format!("{}: {error}", source.display())))?;
             format!("{copy} {}", json!(["file", target]))

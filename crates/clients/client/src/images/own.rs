@@ -1,8 +1,8 @@
-//! Keeps own images for later leases, retries and resumed jobs.
+//! Keeps *own* images, those that the tenant uploads to its providers, for later leases, retries and resumed jobs.
 //!
-//! Their store is Docker, where a tag with the digest finds each again, or a folder of archives. Reading a large image
-//! takes minutes, so its configuration and sizes are cached: they are enough to choose a provider, and to learn that it
-//! lacks nothing.
+//! They are kept in the tenant's Docker, under a tag with their digest, or in a folder of archives. Reading a large
+//! image takes minutes, so its configuration and sizes are cached. Those are enough to choose a provider, and to learn
+//! that the provider has all layers already.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -62,7 +62,8 @@ impl Client {
         if let Some(digest) = tagged_digests(&inspected).into_iter().find(is_wanted) {
             return Ok(digest.image_name());
         }
-        // The name could move to another image meanwhile, and without a tag it would stand for all tags.
+        // The image is read by its id. Its name could move to another image meanwhile, and without a tag the name would
+        // stand for all tags.
         let id = inspected["Id"].as_str().unwrap_or(image);
         let export = read_from_docker(self, id, platform).await?;
         let digest = export.configuration.digest;
@@ -134,7 +135,7 @@ async fn find_in_docker(client: &Client, image: BlobDigest) -> Result<Arc<Export
 }
 
 async fn require_in_docker(client: &Client, image: BlobDigest) -> Result<()> {
-    // Such a client may order what strangers ask for.
+    // A client with `public_only` may order what strangers ask for, who must not get this machine's images.
     if client.is_public_only() {
         return Err(Error::new(
             ErrorKind::Usage,
@@ -145,7 +146,8 @@ async fn require_in_docker(client: &Client, image: BlobDigest) -> Result<()> {
     docker::inspect(&tag_of(image)).await.map(drop).map_err(|error| error.hint(hint))
 }
 
-/// Without a platform, Docker saves all variants that it holds, and describes that of its own machine: arm64 on a Mac.
+/// Reads an image from Docker, for the platform if Docker can do that. Without a platform, Docker saves all variants
+/// that it holds, and describes that of its own machine: arm64 on a Mac.
 async fn read_from_docker(client: &Client, image: &str, platform: Option<&str>) -> Result<Arc<Export>> {
     client.emit(Event::ReadingImage);
     // This fails at once before version 28 of Docker, and for an image that was built for another platform.
@@ -169,9 +171,9 @@ fn has_variants(inspected: &Value) -> bool {
     media_type.contains("index") || media_type.contains("list")
 }
 
-/// The file has no name, so it ends with this process.
+/// An empty file for an image's unpacked blobs. It has no name, so it disappears with this process.
 fn file_for_blobs(client: &Client) -> Result<File> {
-    // The system's temporary folder may be in memory.
+    // The cache is preferred, since the system's temporary folder may be in memory.
     let folder = client.cache().map_or_else(std::env::temp_dir, PathBuf::from);
     iono_private_files::private_dir(&folder)?;
     tempfile::tempfile_in(&folder).or_fail(ErrorKind::Setup, format!("cannot write in {}", folder.display()))
@@ -200,7 +202,8 @@ fn tag_of(image: BlobDigest) -> String {
     format!("{REPOSITORY}:{}", image.hex())
 }
 
-/// The digests of an image's variants that were adopted before. Docker's id is another one with containerd's image store.
+/// The digests of an image's variants that were adopted before, read from their tags. Docker's id of the image would
+/// not do, since it differs from that digest with containerd's image store.
 fn tagged_digests(inspected: &Value) -> Vec<BlobDigest> {
     let digest_of = |tag: &Value| {
         let digits = tag.as_str()?.strip_prefix(REPOSITORY)?.strip_prefix(':')?;

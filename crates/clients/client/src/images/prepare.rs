@@ -1,4 +1,8 @@
 //! Makes the own images of a manifest, before anything is ordered or changed.
+//!
+//! An *own* image is one that the tenant uploads to its provider. That is the result of a build, or a *private* image,
+//! which its registry would refuse the provider. This machine pulls a private image with its own login, so the provider
+//! never gets that login.
 
 use futures::future::{BoxFuture, join_all};
 use iono_error::Result;
@@ -52,14 +56,15 @@ impl<'a> Preparation<'a> {
         !self.private.is_empty()
     }
 
-    /// Leaves those images to the provider that an agreed manifest names without a login.
+    /// Does not pull the private images that a lease's agreed manifest already names without a login. They keep their
+    /// names, and the provider gets them as it did before.
     pub(crate) fn keep_names_of(&mut self, agreed: &LeaseManifest) {
         for service in agreed.services.iter().filter(|service| service.credentials.is_none()) {
             self.private.retain(|private| private.image != service.image);
         }
     }
 
-    /// Leaves all private images to a provider that takes no uploads.
+    /// Pulls no private image, for a provider that takes no uploads. All keep their names, and the tenant is warned.
     pub(crate) fn keep_all_names(&mut self) {
         for PrivateImage { image, reason, .. } in self.private.drain(..) {
             self.client.emit(Event::ImageNotUploaded { image, reason });
@@ -84,7 +89,7 @@ impl<'a> Preparation<'a> {
 }
 
 async fn private_image(client: &Client, service: &Service) -> Option<PrivateImage> {
-    // With either key, the tenant has said how the provider gets the image.
+    // With `credentials` or a pull policy of `never`, the tenant has said how the provider gets the image.
     if service.credentials.is_some() || service.pull_policy == PullPolicy::Never {
         return None;
     }

@@ -30,8 +30,8 @@ pub(crate) fn query<'a>(
     login: Option<&'a Credentials>,
 ) -> Option<ImageQuery<'a>> {
     let mut query = ImageQuery::new(image);
-    // A devnet runs the images of this machine's engine, and needs no network. On any other market, `localhost` means
-    // the provider's machine.
+    // A devnet runs the images of this machine's engine and needs no network, so it asks only a registry on this
+    // machine. Any other market asks only remote ones, since there `localhost` means the provider's machine.
     if is_own(image) || is_devnet(client) != query.is_local() {
         return None;
     }

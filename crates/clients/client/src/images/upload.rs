@@ -1,4 +1,5 @@
-//! Sends a provider those blobs of own images that it lacks.
+//! Sends a provider what it lacks of the images that the tenant uploads, its *own* images. An image consists of
+//! *blobs*, its layers and its configuration, which are named by their digests.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +19,8 @@ use crate::docker::Export;
 use crate::event::Event;
 use crate::remote::{RemoteContext as _, RemoteLease, is_behind};
 
-/// How often an upload goes on after a break. The provider is paid meanwhile, so it may not ask for ever.
+/// How often an upload goes on after a break. The provider is paid meanwhile, so it must not be able to ask for blobs
+/// for ever.
 const MAX_ATTEMPTS: u32 = 10;
 /// How long a provider may be away, or behind the chain.
 const ABSENCE_TIMEOUT: Duration = Duration::from_secs(60);

@@ -142,8 +142,9 @@ impl Rental {
         self.keeper.client.end_deployment(&order.record).await.map(drop)
     }
 
-    /// A re-org that goes back into the bidding of a void order can give it a lease after all. Nobody would send that its
-    /// manifest, but it would be billed beside the one that has replaced it.
+    /// Ends any earlier order of this rental that is no longer void. A re-org that goes back into the bidding of a void
+    /// order can give it a lease after all. Nobody would send that lease its manifest, but it would be billed beside
+    /// the one that has replaced it.
     async fn end_revived_orders(&mut self) {
         let client = &self.keeper.client;
         for record in std::mem::take(&mut self.replaced) {
@@ -209,13 +210,14 @@ impl Rental {
         format!("provider {provider} did not take it")
     }
 
-    /// `None` also if the chain does not tell, so that the tenant gets the failure of the order itself.
+    /// The race that an order has lost, if the rental may order again for it. `None` also if the chain does not tell,
+    /// so that the tenant gets the failure of the order itself.
     async fn lost_race(&mut self, order: &VoidOrder) -> Option<LostRace> {
         let race = race::investigate(&self.keeper.client, order).await.ok()??;
         self.count_lost_race().then_some(race)
     }
 
-    /// Returns whether the rental may order again for it.
+    /// Counts a lost race, and returns whether the rental may still order again.
     fn count_lost_race(&mut self) -> bool {
         self.lost_races += 1;
         self.lost_races <= MAX_LOST_RACES
@@ -226,7 +228,8 @@ impl Rental {
         self.workload.options.timeout.saturating_sub(waited)
     }
 
-    /// The tenant hears only once what there is to say about the manifest.
+    /// The client for the next order. After the first order it drops the notes about the manifest, which the tenant has
+    /// heard already.
     fn client_for_next_order(&self) -> Client {
         let client = self.keeper.client.clone();
         if self.first_placed_at.is_none() {

@@ -1,5 +1,9 @@
 //! Keeps the signer of a spending key from deciding what its owner pays. The owner has no daily limit, and the signer
 //! can raise a lease's rate before the owner's extension, or add time before the owner's update.
+//!
+//! A spending key owns the escrow account that pays the lease. Its *owner* funds it, and its *signer* may be somebody
+//! else, who spends within a daily limit. The key records the rate that a lease had before a signer first raised it,
+//! and has calls with a *cap*, which fail if they would cost more than the caller has seen.
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
@@ -29,7 +33,9 @@ pub(super) struct PayingKey {
 enum RateRecord {
     /// The key is of an earlier release, which has neither the record nor calls with a cap.
     Missing,
+    /// No signer has raised the rate since the owner's last extension.
     NotRaised,
+    /// The lease had this rate before a signer first raised it.
     RaisedFrom(Rate),
 }
 
@@ -88,7 +94,7 @@ impl Lease {
     ) -> Result<()> {
         let accepted = match paying.record {
             RateRecord::RaisedFrom(rate) if paying.key.is_used_by_owner().await? => rate,
-            // Such a key does not tell who has changed the rate.
+            // A key without a record does not tell who has changed the rate, so any rise since the match is refused.
             RateRecord::Missing if paying.state_if_lent().await?.is_some() => {
                 self.winning_rate(words).await?
             }
@@ -146,7 +152,8 @@ impl Lease {
         Ok(Step::new("update", doing, paying.key.contract(), &call))
     }
 
-    /// The rate with which the lease began. Markets whose keys keep no record have no orders without bids.
+    /// The rate with which the lease began, which is that of its winning bid. On markets whose keys keep no record,
+    /// every lease comes from a bid.
     async fn winning_rate(&self, words: &LeaseWords) -> Result<Rate> {
         let book = self.client.chain().order_book();
         let bids = book.bidsOf(U256::from(self.id)).call().await.or_call("cannot read the bids")?;

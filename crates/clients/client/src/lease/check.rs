@@ -25,11 +25,11 @@ use crate::event::Event;
 use crate::leases::existing_lease;
 
 const PROGRAM: &str = "slark-runner";
-/// Time for solving the puzzle. Its size fits to it.
+/// Time for solving the puzzle. The puzzle is made small enough for every honest machine to solve it in that time.
 const TIME: Duration = Duration::from_secs(120);
 /// MiB of disk at most, as in the challenges of providers.
 const MAX_DISK: u32 = 4_096;
-/// MiB of memory that show something.
+/// The fewest MiB of memory that are worth testing.
 const MIN_MEMORY: u32 = 16;
 /// Largest share of memory and disk that a check may use.
 const MAX_PERCENT: u8 = 95;
@@ -195,7 +195,8 @@ async fn prove(runner: &mut Runner, size: Size) -> Result<Proof, RunnerError> {
     let puzzle = Puzzle { version: VERSION, seed: rand::random(), size };
     let stream = &mut runner.stream;
     let commitment = solve(stream, puzzle, TIME).await?;
-    // The second time, only the way there and back takes time.
+    // The program answers at once for a puzzle that it has solved. So asking again measures the round trip, which is
+    // allowed for when the delay of its proof is judged.
     let asked = Instant::now();
     solve(stream, puzzle, TIME).await?;
     ask_until_proven(stream, puzzle, &commitment, asked.elapsed()).await

@@ -37,7 +37,8 @@ impl Client {
         Ok(endings)
     }
 
-    /// The leases of a key with another signer are a colleague's or a service's, and so is their data.
+    /// The escrow accounts of the spending keys that nobody else signs for. The leases of a key with another signer are
+    /// a colleague's or a service's, and so is their data.
     async fn wallets_without_other_signer(&self) -> Result<Vec<u64>> {
         let account = self.address().await?;
         let mut wallets = Vec::new();

@@ -1,5 +1,9 @@
 //! Copies files and folders into and out of a service. A file is replaced only by a complete one, and an interrupted copy
 //! continues.
+//!
+//! A plain upload sends the files straight into the service. A *cached* upload first divides them into archives, called
+//! *blobs*, which the provider stores by their digests, so that a later lease of the same escrow account needs no
+//! transfer. Secrets, and whatever the cache does not deliver, go by a plain upload.
 
 mod archive;
 mod blob;

@@ -147,7 +147,7 @@ fn libraries_of_installed(program: &Path, loaded: LoadedLibraries) -> io::Result
     Ok(libraries)
 }
 
-/// Other files stay here, since the provider can read all that is copied.
+/// The libraries in a folder. Its other files are not copied, since the provider can read all that is.
 fn libraries_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut libraries = Vec::new();
     for entry in folder.read_dir()? {

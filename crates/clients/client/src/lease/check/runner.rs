@@ -112,7 +112,7 @@ async fn forward(mut session: ShellSession<Error>, stream: DuplexStream) -> Stri
     while let Some(output) = session.output.next().await {
         match output {
             Ok(ShellOutput::Stdout(bytes)) => {
-                // Who has read enough waits for the end.
+                // If nobody reads any more, the loop still goes on until the command has ended.
                 let _ = writer.write_all(&bytes).await;
             }
             Ok(ShellOutput::Stderr(bytes)) if errors.len() < MAX_ERRORS => {

@@ -103,8 +103,8 @@ impl Destination {
         self.real_path(&self.entry_path(entry)?).ok()?
     }
 
-    /// Whether a link at this real path leads inside, whatever is copied later. So `..` may only follow a folder:
-    /// a later copy can replace files and links, but not folders.
+    /// Whether a link at this real path leads to a place inside the destination, whatever is copied later. For that,
+    /// `..` in its target may only follow a real folder: a later copy can replace files and links, but not folders.
     fn keeps_inside(&self, link: &Path, target: &Path) -> bool {
         let mut end = link.to_owned();
         end.pop();
@@ -129,9 +129,9 @@ fn is_real_folder(path: &Path) -> bool {
 /// Unpacks the archives of one copy.
 pub(super) struct Unpacker {
     pub(super) to: Destination,
-    /// The large files that were begun.
+    /// The names of the large files that were begun, which a later attempt can continue.
     pub(super) journal: Journal,
-    /// The files whose first bytes the provider leaves out.
+    /// The files whose first bytes are here already, so that the provider leaves those bytes out.
     pub(super) known: BTreeMap<String, Prefix>,
     pub(super) position: Position,
     /// Most bytes that are written, with [`ENTRY_BYTES`] for each entry.
@@ -142,7 +142,7 @@ pub(super) struct Unpacker {
 #[derive(Debug, Default)]
 pub(super) struct Unpacked {
     pub(super) skipped: Vec<String>,
-    /// Files that do not start with the known bytes.
+    /// Files whose bytes here are not the beginning of the provider's file. The next round fetches them whole.
     pub(super) differing: Vec<String>,
     /// The target, if the source itself is a link.
     pub(super) source_link: Option<PathBuf>,
@@ -158,10 +158,15 @@ impl Unpacker {
             let name: PathBuf =
                 entry.path()?.components().filter(|part| *part != Component::CurDir).collect();
             let shown = entry.path()?.display().to_string();
+
+            // An entry whose name leads outside is skipped and reported. One without a name, such as `.`, is only
+            // skipped.
             let Some(place) = to.entry_path(&name) else {
                 left.skipped.extend(name.iter().next().map(|_| shown));
                 continue;
             };
+
+            // Stop before the copy exceeds its limit.
             let (kind, size, position) = (entry.header().entry_type(), entry.size(), &self.position);
             let (max_bytes, used) = (self.max_bytes, position.get() + index as u64 * ENTRY_BYTES);
             let require_room = |size: u64| {
@@ -173,6 +178,9 @@ impl Unpacker {
                 Err(std::io::Error::new(std::io::ErrorKind::FileTooLarge, why))
             };
             require_room(size)?;
+
+            // Write the entry by its kind. A hard link becomes a copy of its file, and a symbolic link waits for the
+            // end.
             let (mode, target) =
                 (entry.header().mode().unwrap_or(0o644), entry.link_name()?.map(|to| to.into_owned()));
             if kind.is_file()
@@ -190,7 +198,8 @@ impl Unpacker {
                 && let Some(content) = target.as_ref().and_then(|target| open_regular(&to.file_path(target)?))
                 && let Some(path) = to.real_path(&place)?
             {
-                // What it links to may still be the old file. Then it is written in the next round.
+                // While a file differs, the hard link's target may still be the old file. The next round then writes
+                // it.
                 if left.differing.is_empty() {
                     let size = content.metadata()?.len();
                     require_room(size)?;
@@ -198,7 +207,7 @@ impl Unpacker {
                 }
             } else if let Some(target) = target.filter(|_| kind.is_symlink()) {
                 if index == 0 && name.iter().count() == 1 {
-                    // What it leads to gets its name.
+                    // The source itself is a link. The caller downloads its target instead, under the link's name.
                     left.source_link = Some(target);
                     self.to.rename = Some(place.into_os_string());
                     return Ok(left);

@@ -1,4 +1,5 @@
-//! The archive of a pack. It is made once for its digest and again whenever it is sent, so it needs no room here.
+//! The archive of a pack, which is a group of an upload's files that a provider caches together. The archive is made
+//! once for its digest and again whenever it is sent, so it needs no room on this machine.
 
 use std::io::{self, Write};
 use std::sync::Arc;

@@ -24,9 +24,12 @@ pub(super) struct Outcome {
     pub(super) left: Vec<Entry>,
 }
 
+/// What became of a blob that was offered to the provider's store.
 #[derive(Clone, Copy)]
 enum Stored {
+    /// The provider had it already.
     Earlier(BlobDigest),
+    /// It was sent in this upload.
     Now(BlobDigest),
     /// A file cannot be read, or has changed since it was hashed.
     Refused,
@@ -102,7 +105,7 @@ async fn store_once(
     if state.complete {
         return Ok(Stored::Earlier(digest));
     }
-    // The last blobs would push out the first ones, so the next lease would find none.
+    // If the store cannot hold all blobs, the last ones would push out the first, and the next lease would find none.
     if total_bytes > states.max_bytes {
         return Ok(Stored::NoRoom);
     }

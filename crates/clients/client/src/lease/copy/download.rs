@@ -18,7 +18,8 @@ use super::transfer::Transfer;
 use crate::event::Event;
 
 const REFUSED: &str = "the provider did not give the files";
-/// A provider cannot keep a copy going for ever with wrong hashes or links.
+/// The most rounds of one download. A further round follows a link at the source, or fetches anew the files whose
+/// hashes differed. The limit keeps a provider from prolonging a copy for ever with either.
 const MAX_ROUNDS: u32 = 8;
 
 /// Copies a remote file or folder.
@@ -76,10 +77,12 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
     tokio::task::spawn_blocking(work).await.or_fail(ErrorKind::Failed, "interrupted")
 }
 
-/// Hashes what earlier attempts have written, as far as its names fit into a request.
+/// Hashes what earlier attempts have written, as far as the names of those files fit into a request. Files in
+/// `differing` are left out, so that they come whole.
 fn with_known_files(mut unpacker: Unpacker, differing: &[String]) -> Unpacker {
     let (mut hashed, mut budget) = (std::mem::take(&mut unpacker.known), DownloadRequest::MAX_BYTES / 2);
     for name in unpacker.journal.entries().iter().filter(|name| !differing.contains(name)) {
+        // A file takes its name in JSON, and up to 24 bytes for its size and the separators.
         let Some(left) = budget.checked_sub(serde_json::Value::from(name.as_str()).to_string().len() + 24)
         else {
             break;
@@ -94,7 +97,8 @@ fn with_known_files(mut unpacker: Unpacker, differing: &[String]) -> Unpacker {
     unpacker
 }
 
-/// The outer error is a local one.
+/// Asks for the archive once, and unpacks it. The inner error is that of the request or of its stream, after which the
+/// caller may try again. The outer error ends the copy.
 async fn attempt(
     transfer: &Transfer<'_>,
     from: &FilePath,
@@ -113,6 +117,7 @@ async fn attempt(
         Ok(archive) => archive,
         Err(error) => return Ok((unpacker, Err(error))),
     };
+    // The unpacker sees a broken stream only as an I/O error, so the original error is kept beside it.
     let failure = Arc::new(Mutex::new(None));
     let failed = Arc::clone(&failure);
     let archive = archive.map_err(move |error| io::Error::other(failed.lock().insert(error).to_string()));

@@ -8,9 +8,11 @@ use sha2::{Digest as _, Sha256};
 
 use super::source::Entry;
 
-/// Each pack costs some requests, and a change of one file costs its pack. A file of this size is a pack by itself.
+/// The average size of a pack. Smaller ones would take more requests, and with larger ones a changed file would send
+/// more again. A file of this size is a pack by itself.
 const MEAN_PACK_BYTES: u64 = 16 << 20;
-/// An entry of the top folder with this size shares no pack with others, so a change of code sends no data again.
+/// A subfolder or file of the top folder with at least this size shares no pack with others. So a change in a folder of
+/// code does not send a folder of data again.
 const SEPARATE_TREE_BYTES: u64 = 1 << 20;
 /// An archive takes about this much for an entry's header and padding.
 const ENTRY_OVERHEAD_BYTES: u64 = 1_024;
@@ -37,7 +39,7 @@ pub(super) fn divide(mut entries: Vec<Entry>) -> Vec<Pack> {
         // Every archive has the top folder, so that needs none of its own.
         packs.retain(|pack| pack.iter().any(|entry| entry.name.iter().count() > 1));
     }
-    // The provider can unpack nothing until the first pack has arrived.
+    // The smallest pack goes first, since the provider can unpack nothing until one has arrived.
     packs.sort_by_cached_key(|pack| archive_bytes(pack));
     packs
 }
@@ -51,8 +53,9 @@ fn entry_bytes(entry: &Entry) -> u64 {
     entry.size.unwrap_or(0) + ENTRY_OVERHEAD_BYTES
 }
 
-/// Draws by the entry's name, with a chance that follows its size. Counting bytes would move all later ends after an
-/// insertion.
+/// Whether a pack ends after this entry. The hash of the entry's name decides, with a chance in proportion to its size,
+/// so that packs have [`MEAN_PACK_BYTES`] on average. If bytes were counted instead, one new file would move the ends
+/// of all later packs.
 fn ends_pack(entry: &Entry) -> bool {
     let hash = Sha256::digest(entry.name.as_os_str().as_bytes());
     let draw = u32::from_le_bytes([hash[0], hash[1], hash[2], hash[3]]);

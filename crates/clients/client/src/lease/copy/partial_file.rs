@@ -1,5 +1,8 @@
 //! Writes a downloaded file beside its destination, and renames it when it is complete. So a copy that breaks off leaves
 //! the file that was there.
+//!
+//! The file beside the destination is the *partial file*. If the first bytes of a file, its *prefix*, are here from an
+//! earlier attempt, the provider sends the hash of those bytes and then only the rest.
 
 use std::fs::{File, Permissions};
 use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
@@ -13,7 +16,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::transfer::{PIECE_BYTES, Position, content_id};
 
-/// What has arrived of a file of this size stays for the next attempt.
+/// The size from which a file's download can be continued: its partial file stays after an interruption.
 pub(super) const RESUMABLE_BYTES: u64 = 1 << 20;
 const HASH_BYTES: usize = 32;
 
@@ -27,7 +30,8 @@ pub(super) struct Prefix {
 }
 
 impl Prefix {
-    /// `None` if there is too little. An earlier result saves the hashing if it still holds.
+    /// Hashes what is here of the file at `path`; `None` if that is too little to be worth it. An `earlier` result
+    /// saves the hashing if the file has not changed since.
     pub(super) fn read(path: &Path, earlier: Option<Self>) -> Option<Self> {
         let partial = open_regular(&partial_path(path));
         let (is_partial, file) = (partial.is_some(), partial.or_else(|| open_regular(path))?);
@@ -40,6 +44,7 @@ impl Prefix {
         })
     }
 
+    /// Whether this is still the file that was hashed, and it is unchanged.
     fn is_in(&self, file: &File) -> bool {
         file.metadata().is_ok_and(|now| content_id(&now) == self.content_id)
     }
@@ -59,8 +64,9 @@ pub(super) struct Incoming<'a, R> {
 }
 
 impl<R: Read> Incoming<'_, R> {
-    /// Writes it. With a prefix, the content starts with the hash of that; if it differs the result is `false`, and the
-    /// file has to come whole. A link at `path` is replaced, not followed.
+    /// Writes the file to `path`. With a prefix, the content begins with the provider's hash of that prefix. If the
+    /// hashes differ, the result is `false`, and the file has to come whole. A link at `path` is replaced, not
+    /// followed.
     pub(super) fn write(mut self, path: &Path, prefix: Option<&Prefix>) -> io::Result<bool> {
         // A pipe or a device such as /dev/null stays what it is.
         if prefix.is_none() && path.symlink_metadata().is_ok_and(|old| !old.is_file() && !old.is_symlink()) {
@@ -77,13 +83,15 @@ impl<R: Read> Incoming<'_, R> {
             Some(prefix) if prefix.hash != hash => Ok(Ok(false)),
             _ => self.fill(&file, path, prefix),
         };
+        // The partial file stays only if the provider broke off and the next attempt can continue it.
         if !(is_resumable && matches!(written, Ok(Err(_)))) && is_at(&file, &partial) {
             drop(std::fs::remove_file(&partial));
         }
         written?
     }
 
-    /// Completes the partial file and renames it. The inner error is the provider's.
+    /// Completes the partial file and renames it. Returns `false` if the prefix has changed since it was hashed. The
+    /// inner error is the provider's, and the outer one is local.
     fn fill(
         &mut self,
         mut file: &File,
@@ -135,6 +143,7 @@ impl<R: Read> Incoming<'_, R> {
     }
 }
 
+/// Whether the open file is still the one at `path`.
 fn is_at(file: &File, path: &Path) -> bool {
     file.metadata().is_ok_and(|open| path.symlink_metadata().is_ok_and(|now| now.ino() == open.ino()))
 }
@@ -150,7 +159,7 @@ fn open_locked(partial: &Path) -> io::Result<File> {
     let mut options = File::options();
     let file =
         options.write(true).create(true).mode(0o600).custom_flags(nix::libc::O_NOFOLLOW).open(partial)?;
-    // The other copy may also have renamed it since it was opened.
+    // Another copy to the same path may hold the lock, or may have renamed the file since it was opened here.
     let is_in_use =
         matches!(file.try_lock(), Err(std::fs::TryLockError::WouldBlock)) || !is_at(&file, partial);
     if is_in_use {

@@ -124,7 +124,8 @@ fn stable_header(folder: &Path) -> io::Result<tar::Header> {
     Ok(header)
 }
 
-/// As many bytes of a file as its header says. The last ones are held back if it has changed.
+/// Reads as many bytes of a file as its header in the archive says. If the file has changed meanwhile, the last read
+/// fails, so the archive never has a complete mixture of two versions.
 struct Content<'a> {
     file: io::Take<File>,
     id: String,

@@ -47,7 +47,9 @@ pub(super) struct Transfer<'a> {
     pub(super) has_cache: bool,
     pub(super) position: Position,
     total: Option<u64>,
+    /// The highest position at which an attempt has failed.
     furthest: u64,
+    /// The failures since the copy last got further.
     failures: u32,
 }
 
