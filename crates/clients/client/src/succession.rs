@@ -1,4 +1,5 @@
-//! A market's successor, and the move of a tenant's free money there. `docs/guides/next-market.md` is the manual.
+//! Finds a market's *successor*, the market with newer contracts that is to replace it, and moves a tenant's free money
+//! there. `docs/guides/next-market.md` is the manual.
 
 use std::path::Path;
 use std::time::Duration;
@@ -64,7 +65,7 @@ impl Client {
         }
         let wallet = self.choose_wallet(wallet).await?;
         self.require_no_key_in_use(wallet).await?;
-        // It is chosen first, so that nothing is withdrawn that has no place to go.
+        // The escrow account in the next market is chosen first, so that nothing is withdrawn that has no place to go.
         let owned_there = wallets_of(next.chain(), next.address().await?).await?;
         let mut target = owned_there.first().map_or(DepositTarget::New, |own| DepositTarget::Wallet(*own));
         let next_tokens = next.tokens().await?;

@@ -1,4 +1,7 @@
 //! Bonds of functions, and ratings by their nodes (SS-10, SS-11).
+//!
+//! A *bond* is SPON with which a function's owner vouches for it. The owner gets it back after a period of notice. If a
+//! committee has *flagged* the function for a banned activity, the bond can go to the insurance fund instead.
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::IFunctionFlags;

@@ -1,4 +1,8 @@
 //! Committees, and the SPON that is delegated to them (SS-13).
+//!
+//! A committee decides cases that need judgement, such as a complaint about a provider. Its members vote with the SPON
+//! that they have delegated to it. Anybody can found one, but only governance gives it a *power*: the right to decide
+//! one kind of case, which a contract of its own then carries out.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,10 @@
 //! The council and its elections (SB-10).
+//!
+//! The council has up to nine elected members, who can govern without a vote on each change. An election has two
+//! phases. In the first, appointed *nominators* name candidates, the *nominees*. Meanwhile owners of SPON *support*
+//! anybody else, which is the *pre-election*: the five with the most support become candidates too. In the second phase
+//! owners of SPON vote. An account's *ballot* says how many SPON it has locked in one election, and how many of them it
+//! has used in each phase.
 
 mod motions;
 mod phase;
@@ -54,6 +60,7 @@ pub struct Candidate {
     #[schemars(with = "String")]
     pub candidate: Address,
     /// Otherwise it is among the five with the most support.
+    // Whether a nominator has named the candidate. If not, the pre-election has chosen it.
     pub is_nominee: bool,
     /// The candidate's support in the pre-election.
     pub support: Spon,

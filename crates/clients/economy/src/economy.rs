@@ -1,4 +1,5 @@
-//! What all operations share.
+//! [`Economy`], and the helpers that all its operations share: finding an optional contract, reading amounts and the
+//! time, and paying a contract.
 
 use alloy::eips::BlockId;
 use alloy::primitives::aliases::U96;

@@ -1,4 +1,8 @@
 //! The pool of SPON and dollars, STB, and the swap reserve (SS-7 to SS-9).
+//!
+//! The *pool* is Uniswap's, and *dollars* are the market's stablecoin. *STB* is a token that wraps that one to one. The
+//! *swap reserve* is a contract that collects a part of the fees for calls of functions. It buys SPON with them when
+//! anybody asks it to, and burns those or passes them to the committee for network support. `bp` are basis points.
 
 mod quote;
 

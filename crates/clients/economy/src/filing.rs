@@ -1,4 +1,7 @@
 //! Puts cases before committees (SS-11, SS-14, SS-15).
+//!
+//! A *case* is a request with evidence and a deposit of SPON. Filing it opens a *motion*, on which the committee votes.
+//! *App mining* shares a pool among functions by their votes, and has rounds without a deposit in place of cases.
 
 use alloy::primitives::{Address, B256, Bytes, U256};
 use alloy::sol_types::SolCall;

@@ -1,4 +1,8 @@
 //! Limit orders, which travel as files (SS-9).
+//!
+//! The *maker* signs an offer to trade SPON for dollars or back, and approves the contract to take what it sells. The
+//! order itself is not sent to the chain. Whoever has its file can *fill* it, wholly or in part, and only then do the
+//! tokens move.
 
 mod amounts;
 
@@ -131,7 +135,8 @@ impl SignedOrder {
 }
 
 impl Economy {
-    /// Signs an order for whole SPON at a price in dollars, and approves what it sells besides the account's other orders.
+    /// Signs an order for whole SPON at a price in dollars, valid for `seconds`. It raises the contract's allowance by
+    /// what the order sells, so that the account's other orders keep theirs.
     pub async fn make_order(&self, side: Side, spon: &str, price: &str, seconds: u64) -> Result<Sent<Offer>> {
         let chain = self.chain();
         let contract = self.limit_orders()?;

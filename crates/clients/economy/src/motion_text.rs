@@ -1,4 +1,5 @@
-//! Motions in words. They are decoded from what will be carried out, since evidence can say anything.
+//! Describes the motions of committees in words. The text is decoded from the fields that the contract will carry out,
+//! and never taken from the filer's evidence, which can say anything.
 
 #[cfg(test)]
 mod tests;
@@ -14,7 +15,8 @@ use iono_primitives::money::format_decimal;
 use crate::committees::Power;
 use crate::word::to_name;
 
-/// What a vote for the case does.
+/// What a vote for the case does. The meaning of a case's `subject`, `detail` and `amount` depends on its kind:
+/// `amount` is basis points of the stake in a complaint, and wei of SPON in a payment.
 pub(crate) fn effect(power: Power, case: &Case) -> String {
     let Case { subject, detail, .. } = case;
     let amount = U256::from(case.amount);

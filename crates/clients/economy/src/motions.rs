@@ -1,4 +1,9 @@
 //! Motions of committees: reading, voting and closing (SS-13, SS-14, SS-15).
+//!
+//! A *motion* is one vote of a committee. It belongs to a *power*, a contract that stores what the motion is about and
+//! carries out its result when anybody *closes* it. Most motions are *cases*, which somebody has filed with a deposit;
+//! the voters share a part of that as their *fee*. The others are rounds of *app mining*, which share a pool among
+//! functions by their votes.
 
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::enums::motion_state;
@@ -207,7 +212,9 @@ impl Economy {
         Ok(())
     }
 
-    /// Adds to each status what has become of a held deposit. The funds and older markets hold none.
+    /// Adds to each status what has become of a held deposit. After a verdict that marks a provider or flags a
+    /// function, the filer's part of the deposit is held for a time, and is lost if governance undoes the verdict. The
+    /// funds for insurance and support hold none, nor do older markets.
     async fn add_held_deposits(&self, at: Address, motions: &mut [&mut Motion], now: u64) -> Result<()> {
         let ids = motions.iter().map(|motion| U256::from(motion.motion));
         let calls = ids.map(|motion| IHeldDeposits::heldDepositOfCall { motion }).collect();

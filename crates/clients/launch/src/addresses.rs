@@ -1,5 +1,8 @@
-//! Address books without a file. A contract's address follows from the deployer's and its name, so that one address finds a
-//! whole market.
+//! Finds a market's address book without a file.
+//!
+//! A contract's address follows from the deployer's address and the contract's name, so one address finds a whole
+//! market. The *deployer* is usually the key that has launched it. A market can also be launched in *stages*, groups of
+//! contracts that governance adds later. Its deployer is then the contract `Stages`, and the key is its *launcher*.
 
 use std::time::Duration;
 
@@ -34,7 +37,8 @@ const OPTIONAL: &str = "Spon Faucet Stb SwapReserve LimitOrders Committees Compl
 const NOT_IN_BOOK: &str = "FirstBalances TestDollar DevDollar RestakingSource SpendingKeys";
 /// The contract that owns the addresses of a market that is launched in stages. Its own address derives from the key.
 pub(crate) const STAGES: &str = "Stages";
-/// Contracts of later stages without whose addresses programs cannot read a book.
+/// Contracts of later stages whose addresses a book has even while the stage is missing, since programs cannot read a
+/// book without them.
 const ALWAYS_IN_BOOK: [&str; 5] =
     ["Ratings", "BlsVerifier", "OperatorRegistry", "OperatorStaking", "MatchTaskManager"];
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -62,7 +66,7 @@ pub(crate) fn key_of(name: &str) -> String {
 /// The book with all that this account can deploy on the chain of the first RPC that answers, whether it is there or not.
 pub async fn book_before_deployment(rpc: &[Url], deployer: Address) -> Result<AddressBook> {
     let id = chain_id(rpc).await?;
-    // With 0 a client would look for a start that there may not be yet.
+    // A start block of 0 would make a client search for the market's first block, which may not exist yet.
     Ok(AddressBook { start_block: 1, ..book_with(id, deployer, names_in_book())? })
 }
 
@@ -141,7 +145,8 @@ pub async fn read_book(rpc: &[Url], named: Address) -> Result<AddressBook> {
     let mut chain = Chain::connect(rpc, book_before_deployment(rpc, named).await?).await?;
     let deployer = match deployed(&chain, named, ["AccessManager", STAGES].into_iter()).await?[..] {
         [STAGES] => address_of(named, STAGES),
-        // A key must not lead the users of its market to another one.
+        // The key has both a whole market and one in stages, so its address is ambiguous. Choosing either would let the
+        // key lead the users of its first market to another one.
         [_, _] => {
             let why = format!("{named} has begun two markets, and one of them in stages");
             return Err(Error::new(ErrorKind::Refused, why).hint("name the market by its address book"));
@@ -177,7 +182,8 @@ async fn contracts_on_chain(
             .hint("a market is named by the account that deployed it; is the RPC that of its chain?")
     };
     let mut names = deployed(chain, deployer, names_in_book()).await?;
-    // It is the predecessor's in a market that has one, so its address does not follow from the deployer's.
+    // A market that succeeds another one uses the SPON of that predecessor, so the address of SPON need not follow from
+    // the deployer's.
     let spon = spon_of_market(&chain.rpc, deployer).await.or_call("cannot read the market's SPON")?;
     let spon = spon.ok_or_else(unfinished)?;
     names.push("Spon");

@@ -97,7 +97,8 @@ impl Artifact {
         &self.creation[self.runtime.start..][..self.runtime.length]
     }
 
-    /// What follows its code in a creation; `None` if that has other code.
+    /// The constructor's arguments, which follow this contract's code in `creation`; `None` if `creation` has other
+    /// code.
     pub(crate) fn arguments<'a>(&self, creation: &'a [u8]) -> Option<&'a [u8]> {
         creation.strip_prefix(&self.creation[..])
     }

@@ -21,7 +21,8 @@ pub fn write_network(path: &Path, network: &NetworkFile) -> Result<()> {
     write_json(path, network)
 }
 
-/// Replaces a start block of 0 or a higher one, and keeps keys of later releases. Returns whether it did.
+/// Sets the start block in an address book's file, if the file has 0 or a later block than `block`. Returns whether it
+/// did. The file is edited as plain JSON, so that keys which this release does not know are kept.
 pub fn set_start_block(path: &Path, block: u64) -> Result<bool> {
     let doing = format!("cannot read {}", path.display());
     let text = iono_private_files::read_bytes(path, ErrorKind::Setup)?;

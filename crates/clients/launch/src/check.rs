@@ -64,12 +64,13 @@ pub async fn check(chain: &Chain) -> Result<MarketCheck> {
     let has_contracts = contracts.state != State::Lacks;
     let mut findings = vec![contracts];
     let mut roles = Vec::new();
+    // All other checks call the contracts.
     if has_contracts {
         findings.extend(stages(chain).await?);
         roles = roles::read(chain).await?;
         let block_time = preflight::block_time(chain).await?;
         findings.extend([supply(chain).await?, tokens(chain).await?, bid_window(chain, block_time).await?]);
-        // The first release has none of the rest.
+        // A market of the first release has no guardian, and lacks what these three checks read.
         if chain.book.guardian.is_some() {
             findings.extend([
                 entry(chain).await?,
@@ -208,7 +209,8 @@ async fn bid_window(chain: &Chain, block_time: Option<Duration>) -> Result<Findi
     Ok(finding("bid window", State::Ok, present))
 }
 
-/// `None` unless the market tells outages by a block time that is far from the chain's.
+/// The market recognises an outage of the chain by counting missing blocks, for which it assumes a block time. This
+/// gives a finding only if that time is far from the measured one.
 async fn wrong_block_time(chain: &Chain, measured: Option<Duration>) -> Result<Option<Finding>> {
     let Some(measured) = measured else { return Ok(None) };
     let leases = ILeaseBook::new(chain.book.lease_book, &chain.rpc);
@@ -224,6 +226,7 @@ async fn wrong_block_time(chain: &Chain, measured: Option<Duration>) -> Result<O
     Ok(Some(finding("block time", State::Later, detail)))
 }
 
+/// Whether the guardian has paused entry to the market, and whether new providers need approval.
 async fn entry(chain: &Chain) -> Result<Finding> {
     let guardian = IGuardian::new(chain.book.guardian.unwrap_or_default(), &chain.rpc);
     Ok(if guardian.paused().call().await.or_call(UNREAD)? {
@@ -235,6 +238,8 @@ async fn entry(chain: &Chain) -> Result<Finding> {
     })
 }
 
+/// Whether the votes of the network govern. They act through the timelock, so that has to hold the administrator's
+/// role, and in the end alone.
 async fn governance(chain: &Chain, roles: &[Role]) -> Result<Finding> {
     let limit = IMintLimit::new(chain.book.spon, &chain.rpc).mintLimit().call().await;
     let unlimited =

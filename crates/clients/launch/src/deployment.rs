@@ -1,4 +1,7 @@
 //! Deploys what a market lacks. Each run begins with the chain's state, so it can follow an interruption at any point.
+//!
+//! *The script* is Foundry's `Deploy.s.sol`. It is only simulated, and tells which transactions are missing; they are
+//! sent from here. The *plan* is the user's file with the market's roles, first balances and parameters.
 
 #[cfg(test)]
 mod tests;
@@ -98,6 +101,7 @@ impl<'a> Deployment<'a> {
     pub async fn plan(transactor: &'a Transactor, options: Options<'a>) -> Result<Self> {
         let chain = transactor.chain();
         let deployer = transactor.address().await?;
+        // The contracts' addresses derive from `origin`: the key itself, or its `Stages` in a launch in stages.
         let origin = chain.book.deployer.unwrap_or(deployer);
         let (mut parameters, first_state) = parameters_of(&options, chain, deployer, origin).await?;
         preflight::check_chain(chain).await?;
@@ -118,14 +122,19 @@ impl<'a> Deployment<'a> {
         if phase != Phase::Launched {
             check_sequencer_feed(chain, &parameters).await?;
         }
+
+        // Fit the windows for bids and confirmations to the chain's block time.
         if phase != Phase::Launched && !parameters.is_devnet() {
             preflight::wait_for_sample(chain).await?;
             let block_time = preflight::block_time(chain).await?;
             notes.push(follow_block_time(&mut parameters, block_time)?);
             warnings.extend(block_time.and_then(|time| doubt_about_block_time(&parameters, time)));
         }
+
+        // Have the script find the missing transactions.
         let simulation = simulate(options.contracts, chain, deployer, &parameters).await?;
-        // The first balances were made for the addresses of the client's book.
+        // The first balances name contracts such as the faucet by their addresses in the client's book. In another
+        // market those SPON would be minted to the wrong addresses.
         if !simulation.book.is_same_market(&chain.book) {
             let why = "the client has the address book of another market than this launch makes";
             return Err(Error::new(ErrorKind::Setup, why).hint("nothing was sent; use `book_for_launch`"));
@@ -303,7 +312,7 @@ async fn require_devnet(chain: &Chain, deployer: Address) -> Result<()> {
         .hint("nothing was sent; leave out --dev and DEVNET, or name another chain with --rpc"))
 }
 
-/// Says which values come too late.
+/// A note on which of the user's values have no effect, because the contracts that would take them exist already.
 fn note_on_phase(phase: Phase, has_plan: bool, is_staged: bool) -> Option<&'static str> {
     match phase {
         Phase::Begun => {
@@ -319,7 +328,8 @@ fn note_on_phase(phase: Phase, has_plan: bool, is_staged: bool) -> Option<&'stat
     }
 }
 
-/// Sets the windows that are not given, and says how.
+/// Derives from the block time the parameters that the user has not given: how long a provider has to confirm a lease,
+/// the block time that the market assumes, and for how many blocks orders take bids. Returns a note that says so.
 fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) -> Result<String> {
     let Some(time) = block_time else {
         return Ok(
@@ -343,7 +353,8 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
     Ok(format!("a block takes {time:?}; orders take bids for {blocks} blocks"))
 }
 
-/// The plan's block time counts until the market has measured its own.
+/// A warning if the plan's block time is far from the measured one. The market recognises outages of the chain by the
+/// plan's value until it has measured its own.
 fn doubt_about_block_time(parameters: &Parameters, measured: Duration) -> Option<String> {
     let given = Duration::from_millis(parameters.get("BLOCK_MILLISECONDS")?.parse().ok()?);
     let harm = preflight::harm_of_block_time(given, measured)?;
@@ -352,7 +363,8 @@ fn doubt_about_block_time(parameters: &Parameters, measured: Duration) -> Option
     ))
 }
 
-/// The constructor of `LeaseBook` refuses such a feed too, but does not say why.
+/// Refuses a feed of the sequencer's uptime at whose address the chain has no contract. The constructor of `LeaseBook`
+/// would refuse it too, but does not say why.
 async fn check_sequencer_feed(chain: &Chain, parameters: &Parameters) -> Result<()> {
     let feed = parameters.get("SEQUENCER_FEED").and_then(|text| text.parse::<Address>().ok());
     let Some(feed) = feed.filter(|feed| !feed.is_zero()) else { return Ok(()) };

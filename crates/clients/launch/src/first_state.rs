@@ -1,4 +1,5 @@
-//! What a new market begins with, as `contracts/script/DeployLaunch.sol` reads it.
+//! Turns a plan into what a new market begins with: first balances, faucet, payment tokens, sales of licenses, locks
+//! and emission. The result is ABI-encoded into the variable `LAUNCH`, which `contracts/script/DeployLaunch.sol` reads.
 
 mod describe;
 mod earlier_locks;
@@ -77,7 +78,8 @@ pub(crate) struct FirstState {
     pub(crate) warnings: Vec<String>,
 }
 
-/// `deployer` is the key's account, and `origin` that from which the market's addresses derive.
+/// `deployer` is the account of the key that sends. The market's addresses derive from `origin`, which is the same
+/// account, or the contract `Stages` in a launch in stages.
 pub(crate) async fn read(
     plan: &Plan,
     chain: &Chain,

@@ -95,7 +95,8 @@ impl Inspection {
     }
 }
 
-/// The publisher may own the paymaster, so only the user can raise the limit on what it takes.
+/// Caps `max_charge`, the most tokens that a key advances to the paymaster for one operation. Whoever has published the
+/// address book may own the paymaster, so only the user may raise that limit above the default.
 fn with_bounded_charge(paymaster: Paymaster) -> Paymaster {
     Paymaster { max_charge: paymaster.max_charge.min(Paymaster::DEFAULT_MAX_CHARGE), ..paymaster }
 }

@@ -40,7 +40,8 @@ pub struct NetworkFile {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Provenance {
     ThisMachine,
-    /// Such a file must not send `iono` to the ports of the user's own machine.
+    /// The file was downloaded from another machine. It must not name endpoints on the user's own machine, or a
+    /// stranger could send `iono` to its ports.
     Elsewhere,
 }
 

@@ -1,4 +1,6 @@
-//! The script's environment, from a plan or from that of this process. `contracts/script/Parameters.sol` has the defaults.
+//! The environment variables by which the Foundry script `Deploy.s.sol` gets a market's parameters. They come from a
+//! launch plan, or without one from the environment of this process. `contracts/script/Parameters.sol` has the
+//! defaults.
 
 mod kind;
 mod review;
@@ -79,7 +81,7 @@ impl Parameters {
         self.by_variable.insert(variable.to_owned(), Setting { value: value.to_string(), from });
     }
 
-    /// Returns the value that counts.
+    /// Sets a variable unless it has a value already. Returns the value that it has afterwards.
     pub(crate) fn set_unless_given(&mut self, variable: &str, value: impl ToString, from: Origin) -> &str {
         let setting = Setting { value: value.to_string(), from };
         &self.by_variable.entry(variable.to_owned()).or_insert(setting).value

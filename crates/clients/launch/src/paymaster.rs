@@ -1,5 +1,8 @@
 //! Gives a market a paymaster, through which keys without ether send: a sponsor of its own on a testnet, or one that takes a
 //! token. No contract of the market knows it. Only the address book names it, together with the bundlers.
+//!
+//! These are parts of ERC-4337. A key signs a *user operation*, a *bundler* sends it in a transaction, and the
+//! *paymaster* pays its gas. A *sponsor* is a paymaster that charges the key nothing.
 
 mod preflight;
 mod sponsor;

@@ -56,7 +56,8 @@ pub(crate) struct Token {
     pub(crate) price: Amount,
 }
 
-/// `spon` and `dollars` are for one account and day. It holds enough for `days` on which all is taken.
+/// A testnet's faucet. `spon` and `dollars` are what one account gets in a day. The faucet is filled for `days` on each
+/// of which `accounts_per_day` accounts take that.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Faucet {
@@ -78,7 +79,8 @@ pub(crate) struct Sale {
     pub(crate) token: String,
 }
 
-/// One of the papers' schedules of emission.
+/// The schedule by which new SPON are emitted. `Staspace` and `Spacebook` are named after the papers that describe
+/// them.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "preset", rename_all = "snake_case", deny_unknown_fields)]
 pub(crate) enum Supply {
@@ -186,7 +188,8 @@ impl Plan {
     /// Reads a file.
     pub fn read(path: &Path) -> Result<Self> {
         let text = iono_private_files::read_text(path, ErrorKind::Usage)?;
-        // What is deployed with defaults by mistake cannot be changed.
+        // An empty file would be a valid plan with all defaults. It is refused, since a market that gets those by
+        // mistake cannot be changed.
         if text.parse::<toml::Table>().is_ok_and(|table| table.is_empty()) {
             return Err(Error::new(ErrorKind::Usage, format!("the plan {} is empty", path.display())));
         }

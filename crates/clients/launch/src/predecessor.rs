@@ -1,4 +1,5 @@
-//! A plan that names a predecessor, whose SPON the market uses.
+//! Checks a plan that names a *predecessor*: an earlier market on the same chain, whose SPON the new market uses in
+//! place of a token of its own.
 
 use alloy::primitives::Address;
 use iono_bindings::create3::address_of;
@@ -29,7 +30,8 @@ pub(crate) async fn spon(plan: &Plan, chain: &Chain) -> Result<Option<Address>> 
     })?;
     let authority = IAccessManaged::new(spon, &chain.rpc).authority().call().await;
     let authority = authority.or_call("cannot read who governs SPON")?;
-    // The plan can be run again after the handover.
+    // SPON's authority is the `AccessManager` that governs it. That has to be the predecessor's, or already this
+    // market's, so that the plan can be run again after SPON was handed over.
     if authority != address_of(deployer, "AccessManager") && authority != chain.book.access_manager {
         return Err(wrong(KEY, "that market has no authority over its SPON; name the one that has"));
     }

@@ -21,7 +21,8 @@ const MIN_SAMPLE_BLOCKS: u64 = 10;
 const MAX_SAMPLE_BLOCKS: u64 = 100;
 /// In this time a provider with a slow RPC sees an order and gets its bid into a block.
 const BID_TIME: Duration = Duration::from_secs(10);
-/// Little of that time is spent waiting for blocks where they are quick, so this many are enough.
+/// The bid window needs no more blocks than this, unless they take less than [`MIN_BID_TIME`]. Where blocks are quick a
+/// provider hardly waits for them, and so does not need all of [`BID_TIME`].
 const ENOUGH_BID_BLOCKS: u64 = 20;
 /// A provider that polls an RPC 250 ms away has bid after 2.6 seconds, however quick the blocks are.
 const MIN_BID_TIME: Duration = Duration::from_secs(4);

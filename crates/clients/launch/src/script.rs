@@ -43,7 +43,8 @@ struct Entry {
     transaction: Transaction,
 }
 
-/// The contracts of a checkout are compiled first if they have changed, which takes minutes.
+/// Runs the script without sending, and reads the transactions that it would send. The contracts of a checkout are
+/// compiled first if they have changed, which takes minutes.
 pub(crate) async fn simulate(
     contracts: &Contracts,
     chain: &Chain,
@@ -59,7 +60,8 @@ pub(crate) async fn simulate(
     for name in parameters::names() {
         forge.env_remove(name);
     }
-    // The URL may have a key, and arguments are visible to all.
+    // The URL may contain an API key, so it is passed in the environment: all users of a machine can see the arguments
+    // of a process.
     forge.env("FOUNDRY_ETH_RPC_URL", chain.url.as_str());
     forge.envs(parameters.variables()).env("SHOW_PARAMETERS", "true");
     forge.env("ADDRESS_BOOK", &book).env("FOUNDRY_BROADCAST", folder.path());
@@ -95,7 +97,8 @@ pub(crate) async fn simulate(
     })
 }
 
-/// Reads the lines `part NAME HASH ARGUMENTS` that the script prints in a rehearsal.
+/// Reads the lines `part NAME HASH ARGUMENTS`. The script prints one for each contract when it simulates a stage that
+/// governance is to announce.
 fn parts(printed: &str) -> Result<Vec<StagePart>> {
     let read = |line: &str| {
         let mut words = line.split(' ');

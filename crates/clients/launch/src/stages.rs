@@ -1,5 +1,8 @@
 //! Adds stages to a market that was launched without them: governance announces a stage's code, and after the notice
 //! anybody installs it (docs/reference/stages.md).
+//!
+//! A *stage* is a group of contracts, its *parts*. An announcement has the hash of each part's code and its
+//! constructor's arguments. The *notice* is the time that has to pass before they can be installed.
 
 #[cfg(test)]
 mod tests;
@@ -221,7 +224,9 @@ fn not_announced(stage: &str) -> Error {
         .hint(format!("governance does that with `iono admin stage announce {stage}`"))
 }
 
-/// Whether an announcement could be installed in place of these parts. Governance chooses its label, so that proves nothing.
+/// Whether another announcement conflicts with these parts: it has the same stage's name with other parts, or has one
+/// of the same contracts under another name. Governance chooses the name freely, so that alone does not tell what an
+/// announcement installs.
 fn competes(other: &StageAnnouncement, stage: &str, parts: &[StagePart]) -> bool {
     let theirs = remaining_parts(other);
     if other.stage == stage {

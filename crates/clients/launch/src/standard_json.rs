@@ -7,7 +7,9 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};
 
-/// The name of a source that `tools/solc` compiles first, and says why. The code would differ without it.
+/// The name of a padding source that `tools/solc` compiles before all others. The optimiser sorts the parser's node
+/// numbers as text, so a contract's code would depend on what is compiled with it. The padding gives all those numbers
+/// six digits, and a verifier needs it to get the same code.
 const PAD_PATH: &str = "!";
 /// The text of the source at [`PAD_PATH`], up to the first parameter of its only error.
 const PAD_START: &str = "// SPDX-License-Identifier: Apache-2.0\npragma solidity *;\nerror Pad(uint";

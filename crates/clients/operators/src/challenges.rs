@@ -1,4 +1,8 @@
 //! Reports of the latest slots: results of providers, and votes of Slark operators (SP-42, SP-45).
+//!
+//! In a *challenge*, Slark operators check that a provider is online and has its hardware. A *slot* is the 24th part of
+//! an era, and has one report with all its results. A *seat* is one vote about one provider in one slot; seats are
+//! drawn among the operators.
 
 use alloy::primitives::U256;
 use iono_bindings::IChallengeManager::SlotReported;

@@ -1,4 +1,7 @@
 //! Takes and leaves a seat in the set of the next era.
+//!
+//! The *set* is the operators that work in an era, and a *seat* here is a place in it. Their number is limited, so an
+//! operator enters a full set by *evicting* a member whom it outweighs.
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::IOperatorSets::{self, OperatorRegistry_NotMember};
@@ -71,6 +74,7 @@ async fn check_seats(
     operator: u32,
     evict: Option<u32>,
 ) -> Result<()> {
+    // The call is only simulated.
     let tried = sets.contract.enter(U256::from(operator), evicted_number(evict)).from(owner).call().await;
     let is_about_seats =
         tried.is_err_and(|error| error.as_decoded_error::<OperatorRegistry_NotMember>().is_some());

@@ -1,4 +1,8 @@
 //! Operators of Slark nodes: their licenses, their secrets, and how often they agreed with the majority (SP-42, SP-46).
+//!
+//! A *seat* here is one vote about one provider in one slot of challenges, and not a place in the set of operators. An
+//! operator's *secrets* are a hash chain, whose links it reveals one by one. It commits to them beforehand by
+//! registering the last hash, the *tip*, which the contract calls its *anchor*.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,8 @@
 //! Motions of the council (SB-10), and the steps of amendments (SS-13).
+//!
+//! A *motion* is a list of calls that a member proposes. Once enough members have approved it, it waits for a time in
+//! which a vote of the network can cancel it, and then anybody can execute it. An *amendment* is a list of calls that
+//! takes four votes of the network, its *steps*, with a waiting period between them.
 
 use alloy::primitives::U256;
 use alloy::sol_types::SolCall as _;
@@ -19,7 +23,8 @@ use crate::{Economy, Sent, part};
 const ALWAYS_LISTED: usize = 20;
 /// The most motions that are read at once.
 const PAGE_SIZE: u64 = 100;
-/// Seconds after a motion's `until` in which an earlier one can still be executed.
+/// Ends the search through older motions. A motion's `until` is the time at which it becomes ready, or else expires.
+/// Once that is this many seconds past, no earlier motion can be executed any more.
 const LONGEST_LIFE: u64 = 60 * DAY;
 /// Seconds after which a proposal has expired: its vote takes at most a week, and it can be executed for two more.
 const PROPOSAL_LIFE: u64 = 3 * WEEK;
@@ -136,8 +141,8 @@ impl Economy {
     }
 }
 
-/// Whether a motion can still be executed, and is more than one member's. Such a motion stays in the list, so that a
-/// member cannot hide it behind many new ones.
+/// Whether a motion can still be executed, and more than one member has approved it. Such a motion stays in the list,
+/// so that a member cannot hide it behind many new ones.
 fn still_matters(motion: &iono_bindings::CouncilMotion) -> bool {
     motion.state <= state::READY && motion.approvals >= 2
 }

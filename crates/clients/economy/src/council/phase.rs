@@ -5,7 +5,7 @@ mod tests;
 
 use iono_client::time::{format_span, format_timestamp};
 
-/// The times of the latest election, in Unix seconds. Its own are zero if there has been none.
+/// The times of the latest election, in Unix seconds. `voting_from` and `ends_at` are zero if there has been none.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Schedule {
     pub(super) voting_from: u64,

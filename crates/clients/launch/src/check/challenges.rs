@@ -13,6 +13,8 @@ use crate::plan::LICENSE_TIERS;
 /// The weight of a license of the highest tier.
 const MAX_LICENSE_WEIGHT: u64 = 20;
 
+/// Whether enough licenses are issued or for sale for the smallest set of Slark operators that may check providers.
+/// That set needs a number of operators and a total weight, and both come from licenses.
 pub(super) async fn licenses(chain: &Chain) -> Result<Finding> {
     let contract = slark::licenses(chain)?;
     let issued: u64 = contract.licenseCount().call().await.or_call(UNREAD)?.saturating_to();
@@ -40,6 +42,8 @@ pub(super) async fn licenses(chain: &Chain) -> Result<Finding> {
     })
 }
 
+/// Whether the contracts that act on the results of checks are *judges*, which the arbiter lets record downtime and
+/// slash. An appointment takes effect only after a delay.
 pub(super) async fn judges(chain: &Chain) -> Result<Finding> {
     let arbiter = chain.arbiter()?;
     let judges = [chain.book.challenge_manager, chain.book.penalties, chain.book.function_judge];
@@ -65,6 +69,7 @@ pub(super) async fn judges(chain: &Chain) -> Result<Finding> {
     })
 }
 
+/// Whether governance has set an era from which each provider must have registered the speed of its processors.
 pub(super) async fn speeds(chain: &Chain) -> Result<Option<Finding>> {
     let Some(at) = chain.book.challenge_rules else { return Ok(None) };
     let from = IChallengeRules::new(at, &chain.rpc).speedRequiredFrom().call().await.or_call(UNREAD)?;

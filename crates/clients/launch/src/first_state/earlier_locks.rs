@@ -1,4 +1,6 @@
-//! Compares a plan with the locks that an interrupted launch has deployed. A lock cannot be changed or replaced.
+//! Compares a plan with the locks that an interrupted launch has deployed. A *lock* is a contract that releases an
+//! allocation of SPON over time. It cannot be changed or replaced, so a plan that was edited since would mint SPON into
+//! a lock with the old duration.
 
 use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;

@@ -1,4 +1,7 @@
 //! The plan's `[supply]`: a schedule of emission, and allocations with their locks (SB-5, SS-15, ST-10).
+//!
+//! The *emission* is the SPON that are minted as rewards in each era. Its presets are named after the papers that
+//! describe them. Only `spacebook` has allocations, whose percentages come from its paper.
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::create3::address_of;

@@ -13,7 +13,8 @@ const MIN_BARE_WEI: u64 = 10_u64.pow(12);
 const MIN_SURE_BASIS_POINTS: u64 = 100;
 /// The length of a point on G2 in the encoding of EIP-2537.
 const DRAND_KEY_BYTES: usize = 256;
-// The layout and the rules of `MatchPolicy`.
+// The contract `MatchPolicy` packs the weights of a bid's score into one word: eight weights of 16 bits, of which the
+// last is that of chance, and above them the stake cap in whole SPON. These are its layout and its rules.
 const WEIGHT_BITS: usize = 16;
 const STAKE_CAP_SHIFT: usize = 128;
 const WEIGHT_SUM: u32 = 10_000;

@@ -78,8 +78,9 @@ pub(crate) fn consequences(parameters: &Parameters, used: &UsedValues, phase: Ph
     warnings
 }
 
-/// Refuses a new market whose plan names no foundation, since the default is a key that its owner may destroy. A launch
-/// that has begun, or that has no plan, goes on with the returned warning.
+/// Refuses a new market whose plan names no foundation, the account that earns the market's fees. The default is the
+/// deployer's key, which its owner may destroy after the launch. A launch that has begun, or that has no plan, goes on
+/// with the returned warning.
 pub(crate) fn check_foundation(parameters: &Parameters, phase: Phase) -> Result<Option<&'static str>> {
     if parameters.get("FOUNDATION").is_some() || parameters.is_devnet() {
         return Ok(None);
@@ -145,7 +146,8 @@ impl Review<'_> {
         format!("`{}` is {value}", self.parameters.name_of(&parameter))
     }
 
-    /// Finds the rule of a constructor that the values break. Its own error does not pass the factory of addresses.
+    /// Finds the rule of a constructor that the values break. The contracts are deployed through a factory, which does
+    /// not pass on a constructor's own error, so the rules are checked again here.
     fn cause_of_refusal(&self) -> Option<String> {
         self.value_out_of_bounds()
             .or_else(|| self.too_few_slark_seats())
@@ -170,7 +172,8 @@ impl Review<'_> {
             .then(|| format!("{needed}, but a set cannot have so many: {}", self.state("SLARK_CAPACITY")))
     }
 
-    /// The lower the price of SPON, the more wei a fee is.
+    /// Whether the price of SPON is too low for the parameter `fee`, which is in cents. `PaymentTokens` stores that sum
+    /// in wei of SPON, and at a very low price it does not fit into [`FEE_BITS`].
     fn too_low_price(&self, fee: &str) -> Option<String> {
         let wei_per_spon = U256::from(10_u128.pow(SPON_DECIMALS.into()));
         let max_wei = (U256::ONE << FEE_BITS) - U256::ONE;

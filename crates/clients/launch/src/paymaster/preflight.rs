@@ -35,7 +35,8 @@ pub(super) async fn has_code(chain: &Chain, address: Address) -> Result<bool> {
     Ok(!code.or_fail(ErrorKind::Rpc, format_args!("cannot read the code at {address}"))?.is_empty())
 }
 
-/// The address book's limit stays for the same paymaster. Another one has not earned the trust that a raised limit means.
+/// The most whole tokens that a key may advance to this paymaster for one operation. If the address book names the same
+/// paymaster, its limit stays. Another one gets the default, since a raised limit was trust in the earlier one.
 pub(super) fn max_charge_for(chain: &Chain, paymaster: Address) -> u32 {
     let named = chain.book.paymaster.as_ref().filter(|named| named.address == paymaster);
     named.map_or(Paymaster::DEFAULT_MAX_CHARGE, |named| named.max_charge)

@@ -1,4 +1,8 @@
 //! Opens and closes the sponsor that belongs to the client's key.
+//!
+//! A *sponsor* is a paymaster (ERC-4337) that pays the gas of keys without ether, up to daily caps. It has two sums of
+//! ether in the EntryPoint contract: a *deposit*, from which the gas is paid, and a *stake*, which bundlers ask for and
+//! which is never spent.
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::account_abstraction::{ENTRY_POINT, Paymaster};
@@ -120,7 +124,7 @@ async fn send(transactor: &Transactor, steps: Vec<PaidStep>) -> Result<Vec<StepR
     Ok(receipts)
 }
 
-/// The sender's own dry run would end at the first step.
+/// Lists all the steps as the result of a dry run. The sender's own dry run would end at the first step.
 fn dry_run(from: Address, steps: Vec<PaidStep>) -> Error {
     let total_wei: U256 = steps.iter().map(|paid| paid.wei).sum();
     let planned = steps.into_iter().map(|PaidStep { step, .. }| PlannedStep {

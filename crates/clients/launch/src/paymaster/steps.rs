@@ -1,4 +1,6 @@
 //! Decides which transactions open or close a sponsor. Those that are done are left out, so a command can be repeated.
+//!
+//! A *sponsor* is a paymaster (ERC-4337) that pays the gas of keys without ether, up to daily caps.
 
 use alloy::primitives::{Address, Bytes, U256};
 use alloy::sol_types::SolCall;
@@ -66,7 +68,8 @@ pub(super) fn to_close(owner: Address, state: &SponsorState, now: u64) -> Vec<Pa
     let to = Creation::of_sponsor(owner).address();
     let funds = &state.funds;
     let mut steps = Vec::new();
-    // This comes first. If an operation still lowers the deposit and the withdrawal fails, a repetition then succeeds.
+    // The caps go to zero first, so that the sponsor stops paying. An operation may still lower the deposit before
+    // that, and make the withdrawal fail, but a repeated command then succeeds.
     if state.caps != Some((0, 0)) {
         steps.push(set_caps(to, 0, 0));
     }
