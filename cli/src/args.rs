@@ -91,6 +91,7 @@ pub(crate) struct Cli {
     pub(crate) program: Program,
 }
 
+// `main` sends a `Command` to `commands::run`, and starts the servers and the devnet itself.
 /// The top-level command: one that the portal can run too, or a server or the devnet.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Program {
@@ -107,7 +108,8 @@ pub(crate) enum Program {
 }
 
 impl Program {
-    /// Whether the command ends with the exit status of a program in a lease.
+    /// Whether the command ends with the exit status of a program in a lease. Such a command exits with 125 if `iono`
+    /// itself fails, so that the two kinds of failure can be told apart.
     pub(crate) fn passes_status(&self) -> bool {
         match self {
             #[cfg(feature = "jobs")]
@@ -131,7 +133,8 @@ impl Cli {
             if let Some(explanation) = left_out::explain(&error, &first_word.to_string_lossy()) {
                 explanation.exit()
             }
-            // Only help needs the groups, which take time to lay out.
+            // Clap reports `--help` as an error too. Only help needs the groups of commands, which take time to lay
+            // out, so the arguments are parsed again with the groups after the first attempt has failed.
             let grouped = groups::with_groups(Self::command()).try_get_matches().err();
             with_safe_suggestions(grouped.unwrap_or(error)).exit()
         })
@@ -251,7 +254,7 @@ pub(crate) enum Command {
     Explain(setup::Explain),
 }
 
-/// A lease's length on the command line: `90m`, `12h`, `7d`, `2h 30m`.
+/// Parses a duration such as `90m`, `12h`, `7d` or `2h 30m` into seconds.
 pub(crate) fn seconds(text: &str) -> Result<u32, String> {
     if text.starts_with('-') {
         return Err("must not be negative".into());

@@ -25,6 +25,8 @@ pub(crate) struct Context {
     pub(crate) home: Home,
     pub(crate) config: Config,
     key: Arc<ChosenKey>,
+    /// The secret of a spending key's signer from the environment. If it is set, it signs in place of the keystore's
+    /// key.
     credential: Option<Credential>,
     client: OnceCell<Client>,
 }
@@ -187,7 +189,9 @@ impl Context {
         Ok(client)
     }
 
-    /// Writes a start block that the client has looked up into the address book, with all else that this has.
+    /// Saves a start block that the client has looked up in the address book's file, and leaves the file's other
+    /// entries as they are. The start block is the first that can have events of the market, so reads of logs begin
+    /// there.
     pub(crate) fn keep_start_block(&self, path: &Path, block: u64) {
         if block == 0 || self.global.dry_run {
             return;

@@ -29,11 +29,12 @@ const OWN_FAILURE: u8 = 125;
 const USUAL_OPEN_FILES: u64 = 1_024;
 
 fn main() -> ExitCode {
+    // The devnet starts this executable under other names, as its supervisor and as the web server of its image.
     #[cfg(feature = "devnet")]
     if let Some(role) = iono_devnet::Role::of_this_process() {
         return role.run();
     }
-    // Most commands need far fewer, so a refusal must not stop them.
+    // Most commands need far fewer open files, so they go on if the system refuses the higher limit.
     let _ = rlimit::increase_nofile_limit(USUAL_OPEN_FILES);
     let cli = Cli::read();
     let output = Output::new(cli.global.json, cli.global.quiet).with_details(cli.global.verbose);
@@ -49,7 +50,8 @@ fn main() -> ExitCode {
     let result = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .worker_threads(2)
-        // The same calls run on the main thread, which has 8 MiB. Without optimisation they come close to the usual 2 MiB.
+        // Workers run the same calls as the main thread, so they get its 8 MiB of stack. In a build without
+        // optimisation, those calls come close to a worker's default of 2 MiB.
         .thread_stack_size(8 << 20)
         .build()
         .map_err(|error| Error::new(ErrorKind::Failed, format!("cannot start: {error}")))
@@ -87,6 +89,7 @@ async fn run(cli: Cli, output: &Output) -> Result<Report> {
     };
     output.end_progress();
     match result {
+        // A dry run ends its command with an error that has the planned transactions. That is a success.
         Err(Error { plan: Some(plan), message, .. }) => {
             output.note(&message);
             Ok(Report::of_plan(&plan))

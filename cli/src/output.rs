@@ -229,6 +229,7 @@ impl Drop for Progress {
 /// Replaces control characters, so that endpoints, reasons and messages of other parties cannot control the
 /// terminal. (The output of a workload is passed to its tenant unchanged.)
 pub(crate) fn sanitize(text: &str) -> Cow<'_, str> {
+    // The two ranges are Unicode's controls of writing direction, with which a text could appear in another order.
     let unsafe_character = |c: char| {
         (c.is_control() && !matches!(c, '\n' | '\t'))
             || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')

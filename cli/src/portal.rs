@@ -25,6 +25,7 @@ struct PortalLocation<'a> {
 pub(crate) async fn serve_page(context: &Context, args: &Portal) -> Result<Report> {
     // A page without a chain would be of no use.
     context.chain().await?;
+    // With `--limit`, the page can rent with the user's key. Without it, a browser wallet signs.
     let operations = match args.limit.clone() {
         Some(limit) => {
             let limit = Limit { limit, token: args.token.clone() };

@@ -1,4 +1,6 @@
-//! `iono serve` and `iono mcp`: start a server of the operations, and end what has to end with it.
+//! `iono serve` and `iono mcp`: start a server of `Operations`, which are the requests that a program may make with the
+//! user's key, within a spending limit. When the server ends, its temporary leases and those of its running jobs are
+//! closed. `iono portal` uses the same functions.
 
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
@@ -75,9 +77,12 @@ fn own_folder(context: &Context) -> PathBuf {
     context.home.root().join("serve")
 }
 
+/// The local files that requests may reach: those below `folder`, except the home with its keys. Without a folder they
+/// reach none.
 fn access_to(context: &Context, folder: Option<&Path>) -> Result<LocalAccess> {
     let Some(folder) = folder else { return Ok(LocalAccess::Nothing) };
-    // On the devnet, the home in use is a folder within the one that has the real keys.
+    // On the devnet, `context.home` is a folder within the user's own home. The real keys are in the outer one, so that
+    // is looked up again and excluded.
     LocalAccess::below(folder, Home::find(context.global.home.as_deref())?.root())
 }
 

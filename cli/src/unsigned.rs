@@ -36,9 +36,9 @@ pub(crate) async fn run(global: Global, program: Program, from: Address, output:
     Ok(Report::of_plan(&plan))
 }
 
-/// Whether a command can be used with `--unsigned-for`. A tenant's commands go on after their transactions. A lease
-/// that was ordered from a file would never get its manifest. So such a tenant makes a spending key, whose signer
-/// rents.
+/// Whether a command can be used with `--unsigned-for`, because its work is done once its transactions are sent. A
+/// tenant's commands go on after that: a lease whose order was only written to a file would never get its manifest. So
+/// a tenant that signs elsewhere makes a spending key, whose signer rents.
 fn is_for_owners(command: &Command) -> bool {
     matches!(
         command,

@@ -133,6 +133,7 @@ Examples:
     /// its parts for the node, the burn and network support. Seven zeros end the split.
     #[command(after_help = "Examples:\n  iono admin split\n  iono admin split 10 5 5 40 20 10 10")]
     Split {
+        // In basis points.
         /// Shows the split if left out
         #[arg(num_args = 7, value_name = "PERCENT", value_parser = percent)]
         parts: Vec<u16>,

@@ -276,6 +276,7 @@ fn power(text: &str) -> Result<Power, &'static str> {
     found.map(|(_, power)| power).ok_or("is none of support, flags, insurance, complaints, app-mining")
 }
 
+/// Parses the name of a pool from which a claim can be paid. Each pool is named after the power that decides on it.
 fn fund(text: &str) -> Result<Power, &'static str> {
     power(text)
         .ok()

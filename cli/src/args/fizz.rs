@@ -1,4 +1,7 @@
 //! Arguments for light nodes and their subnets.
+//!
+//! A light node is a small machine, often behind a home router, that is rented out through a provider. Its daemon is
+//! `fizz`, and a field of that name is a light node's number. A subnet is one provider with its light nodes.
 
 use alloy::primitives::Address;
 use clap::{Args, Subcommand};
@@ -101,6 +104,7 @@ pub(crate) struct Register {
     /// Who is paid; your own address if left out
     #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
     pub(crate) payout: Option<Address>,
+    // In basis points.
     /// Percent of a lease's net below which it does not work; nobody else can lower it
     #[arg(long, value_name = "PERCENT", value_parser = percent, default_value = "0")]
     pub(crate) min_share: u16,
@@ -108,6 +112,7 @@ pub(crate) struct Register {
     pub(crate) offer: LightNodeOffer,
 }
 
+// After parsing, `cpu` is in millicores, and `memory` and `storage` are in MiB.
 /// Capacity and prices of a light node.
 #[derive(Debug, Args)]
 pub(crate) struct LightNodeOffer {
@@ -234,6 +239,7 @@ pub(crate) enum Subnet {
 /// The terms of a subnet.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct SubnetTerms {
+    // In basis points.
     /// Percent of a lease's net that its light node gets
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub(crate) share: u16,

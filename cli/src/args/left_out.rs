@@ -3,10 +3,10 @@
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-/// The commands of a cargo feature.
+/// Commands that a build has only with certain cargo features.
 struct Optional {
     commands: &'static [&'static str],
-    /// A local network whose `iono` has them.
+    /// The `make` command that starts a devnet, and builds an `iono` with these commands for it.
     network: &'static str,
 }
 

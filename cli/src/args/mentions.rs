@@ -82,6 +82,7 @@ fn sample_value(word: &str) -> String {
 
 /// Why a mentioned command is invalid; `None` if it is valid.
 fn parse_problem(mention: &str) -> Option<String> {
+    // Split the mention into words as a shell would, up to the end of its first command.
     let mut is_quoted = false;
     let words = mention.split(|c: char| {
         is_quoted ^= c == '\'';
@@ -89,12 +90,15 @@ fn parse_problem(mention: &str) -> Option<String> {
     });
     let words: Vec<&str> =
         words.filter(|word| !word.is_empty()).take_while(|word| !SHELL_OPERATORS.contains(word)).collect();
+
+    // Follow the subcommands that it names. `rest` keeps the words after them.
     let mut command = &*COMMAND;
     let mut rest = &words[1..];
     while let Some(inner) = rest.first().and_then(|word| command.find_subcommand(word)) {
         command = inner;
         rest = &rest[1..];
     }
+
     let parsed = || {
         let parsed = Cli::try_parse_from(words.iter().map(|word| sample_value(word)));
         parsed.err().filter(clap::Error::use_stderr).map(|error| error.to_string())

@@ -1,10 +1,12 @@
-//! What the arguments of storage and of services share.
+//! The arguments about vaults that `iono storage`, `iono snapshot` and `iono service` share.
 
 use clap::Args;
 use iono_snapshots::{Hook, Method};
 
+/// The default size of a slice, which is the unit in which a vault's encrypted data is stored at holders.
 pub(crate) const DEFAULT_SLICE_MIB: u8 = 16;
 
+// Files that change while a snapshot copies them do not fit together. These options choose how that is prevented.
 #[derive(Debug, Args)]
 pub(crate) struct Consistency {
     /// Stop the workload while a snapshot is copied

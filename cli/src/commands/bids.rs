@@ -20,6 +20,7 @@ pub(crate) async fn run(context: &Context, args: &Bids) -> Result<Report> {
             vec![
                 bid.provider.to_string(),
                 format!("{} {}", bid.rate_per_hour, found.token),
+                // A score has a random part, which is known only with the seed. Until then the rest is shown.
                 bid.score.unwrap_or(bid.static_score).to_string(),
                 bid.rating.map_or_else(|| format_rating(0), |rating| format!("{rating:.2}")),
                 bid.trust_tier.to_string(),

@@ -7,7 +7,7 @@ use iono_client::size::format_bytes;
 
 use crate::output::Output;
 
-/// Shows the sum of the bytes that it is given.
+/// Returns a callback for each copied chunk. It adds up the chunks' sizes, and shows the sum after `verb`.
 pub(super) fn progress(output: &Output, verb: &'static str) -> impl Fn(u64) + Send + Sync + use<> {
     let output = output.clone();
     let sum = AtomicU64::new(0);

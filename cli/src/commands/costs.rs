@@ -1,4 +1,7 @@
 //! `iono costs`: what the key has paid, by day, service and name.
+//!
+//! "Service" here is what the money was paid for, such as a lease, a job or storage. A "kind" is the same, but finer:
+//! it also tells the leases of `iono service` from other leases, and a spending key's gas from the account's.
 
 use iono_client::costs::{CostReport, CostRow, Grouping, Since};
 use iono_client::{Error, ErrorKind, Result};
@@ -20,8 +23,10 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
         None if args.all => Since::Launch,
         None => Since::LastDays(DEFAULT_DAYS),
     };
+
     let names_service = args.by.contains(&CostColumn::Service);
-    // Programs rely on the values of `service`, whereas people are better served by the finer kind.
+    // Programs rely on the values of `service`, so JSON and CSV keep them. The table shows the finer kind in its column
+    // SERVICE instead.
     let is_table = !args.csv && !context.output.json;
     let by_kind = args.by.contains(&CostColumn::Kind) || (names_service && is_table);
     let grouping = Grouping {
@@ -29,6 +34,7 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
         by_service: names_service && !is_table,
         by_name: args.by.contains(&CostColumn::Name),
     };
+
     let client = context.client().await?;
     let mut costs = client.costs(since, args.until).await?;
     if by_kind {
@@ -40,6 +46,7 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
     if grouping.by_name && costs.has(iono_client::costs::Service::Storage) {
         name_vaults(context, &mut costs).await;
     }
+
     let report = costs.report(grouping)?;
     for gap in &report.gaps {
         context.output.warn(&gap.to_string());
@@ -48,8 +55,8 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
     Ok(Report::new(&report, text))
 }
 
-/// Gives the funds among the costs the names of their vaults. Only a vault's journal has its name. The costs are right
-/// without it, so slow holders are not waited for.
+/// Labels the costs of vaults with their names. The chain knows a vault only by the id of its fund; the name is in the
+/// vault's journal, which its holders keep. The amounts are right without names, so slow holders are not waited for.
 #[cfg(feature = "storage")]
 pub(crate) async fn name_vaults(context: &Context, costs: &mut iono_client::costs::Costs) {
     const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);

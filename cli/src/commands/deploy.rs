@@ -55,7 +55,7 @@ pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     unless_interrupted(context, client, deploy(context, client, args)).await
 }
 
-/// After a signal, reports the orders and leases that `work` leaves.
+/// Awaits `work`. If SIGINT or SIGTERM comes first, drops it and reports the orders and leases that it leaves behind.
 pub(super) async fn unless_interrupted(
     context: &Context,
     client: &Client,
@@ -68,6 +68,7 @@ pub(super) async fn unless_interrupted(
 }
 
 async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Report> {
+    // With `--from`, the client has to fill the new lease's volumes from a snapshot before the workload starts.
     #[cfg(feature = "storage")]
     let client = &super::snapshot::origin::restoring(context, client, args).await?;
     if args.resume {
@@ -77,6 +78,8 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
         }
         return Ok(Report::new(&all, all.iter().map(describe).collect::<Vec<_>>().join("\n\n")));
     }
+
+    // Read the manifest, and apply the options that change it.
     let Some(path) = &args.file else { return Err(Error::new(ErrorKind::Usage, "which manifest?")) };
     let manifest = Manifest::from_file(path)?.strict(args.strict);
     let mut manifest = if args.light_nodes { manifest.on_light_nodes() } else { manifest };
@@ -89,6 +92,8 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
     if let Some(name) = manifest.parse()?.name {
         lease_name::warn_if_running(context, &name).await?;
     }
+
+    // Decide the terms of the order.
     let providers = match (args.allow.as_slice(), args.deny.as_slice()) {
         ([], []) => ProviderFilter::Anyone,
         ([], denied) => ProviderFilter::Denied(denied.to_vec()),
@@ -106,6 +111,9 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
     let client = if args.attested { &client.attested_only() } else { client };
     let plan = args.renewal.plan();
     let client = plan.map_or_else(|| client.clone(), |plan| client.renewing(plan));
+
+    // Rent. A provider that has the images already may get the order directly. If the order of an interrupted command
+    // has been placed meanwhile through a paymaster, this one fails once, so that the user does not rent twice.
     let workload = Workload::new(manifest, options).preferring_ready_images();
     let deployed = LeaseKeeper::new(&client.refusing_repeated_orders()).rent(workload).await?;
     let running = if args.renewal.renew {
@@ -121,6 +129,7 @@ pub(super) async fn whole_price(client: &Client, deployed: &Deployed) -> Option<
     client.paid_price_of_lease(deployed.lease, deployed.cost_at_end.units, &deployed.transactions).await
 }
 
+/// The lines that name a new lease, its provider and its price.
 pub(super) fn terms(deployed: &Deployed, whole_price: Option<&WholePrice>) -> Vec<(&'static str, String)> {
     vec![
         ("lease", deployed.lease.to_string()),

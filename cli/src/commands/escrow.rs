@@ -9,13 +9,15 @@ use crate::args::money::{Deposit, Transfer, Withdraw};
 use crate::context::Context;
 use crate::output::{Report, table};
 
-/// The withdrawals of `iono withdraw all`. The first has the form of any other withdrawal.
+/// The JSON of `iono withdraw all`, which can take money from several escrow accounts. The fields of the first
+/// withdrawal stand at the top level, as for a single withdrawal.
 #[derive(Serialize)]
 struct Withdrawals<'a> {
     #[serde(flatten)]
     first: Option<&'a Withdrawn>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     further: Vec<&'a Withdrawn>,
+    /// The free money that stays with spending keys, because they still need it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     kept: Vec<KeptFunds>,
 }

@@ -9,7 +9,8 @@ use crate::output::Report;
 
 pub(crate) async fn run(context: &Context, args: &Faucet) -> Result<Report> {
     let given = context.client().await?.faucet(&args.amount, args.token.as_deref()).await;
-    // SPON comes from the deployer, so its dry run names the sender.
+    // A dry run ends with an error that has the planned transactions. On a devnet, SPON is sent by the deployer and not
+    // by the user's key, so that plan is printed with its sender.
     if let Err(Error { plan: Some(plan), message, .. }) = &given
         && let [PlannedStep { step: "transfer", function, .. }] = plan.transactions.as_slice()
     {

@@ -1,4 +1,7 @@
 //! `iono fizz`: the registration of light nodes on the chain (SP-35). The light node's own program is `fizz`.
+//!
+//! A light node is rented out through a provider, which names the node in its bids. So "may be named" means that the
+//! node can get leases, and `why_not` says what prevents that.
 
 use iono_client::Result;
 use iono_client::light_nodes::{

@@ -1,4 +1,8 @@
 //! `iono fn`: trusted functions. One of its modules has `iono db`.
+//!
+//! A function is code that several providers run, each as one node. Its calls are paid from budgets in the contract
+//! `FunctionBook` (the "book"). A payer has separate budgets for each caller over HTTP, for each caller on the chain,
+//! and for the function's triggers.
 
 mod backlog;
 mod calls;
@@ -102,6 +106,7 @@ fn spender(caller: Address, on_chain: bool, for_triggers: bool) -> Spender {
     }
 }
 
+/// Adds `amount` whole tokens to a budget, and reports all budgets with the most that one call can take from this one.
 async fn fill_budget(
     function: &Function,
     spender: Spender,
@@ -115,6 +120,8 @@ async fn fill_budget(
     let budgets = function.budgets().await?;
     let mut document = json!({"budgets": budgets, "transactions": transactions});
     let mut text = view::budgets(&budgets);
+    // A key's first deposit under a version pays each node a "key fee" for gas, so that even small sums are worth
+    // settling for the nodes.
     if let Some(fee) = function.key_fee_in(&transactions) {
         text = format!("{text}\nthe key has paid this version's nodes {fee} for the gas of a settlement");
         document["key_fee"] = json!(fee);

@@ -25,6 +25,8 @@ pub(crate) async fn run(context: &Context, args: Gov) -> Result<Report> {
         Gov::Propose { title, amendment, commands } => {
             let title = Title::new(title)?;
             let chain = client.chain();
+            // An ordinary proposal is executed by the timelock. An amendment takes four votes and is executed by the
+            // contract `Amendments`, so its proposal only has the call that takes the amendment's next step.
             let executor = if amendment { Executor::amendments(chain)? } else { Executor::timelock(chain)? };
             let mut calls = commands::calls(context, executor, &commands).await?;
             if amendment {

@@ -32,25 +32,34 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     }
 }
 
+/// `iono init` without a network's file: the user names the market by `--rpc` and `--address-book`.
 async fn with_address_book(context: &Context, args: &Init) -> Result<Report> {
     let rpc = context.rpc();
     let Some(book) = context.address_book().filter(|_| !rpc.is_empty()) else {
         return Err(Error::new(ErrorKind::Usage, "a network is needed, or --rpc and --address-book")
             .hint("a network's operator publishes its URL; `iono devnet` starts one on this machine, and needs none"));
     };
+
+    // `--address-book` is a file, a deployer's address or a URL. `found` has the book in the last two cases. `file` is
+    // where a copy of the book is written, and is `None` if the user's own file is used as it is.
     let found = iono_launch::find_book(rpc, &book.to_string_lossy()).await?;
     let file = args.out.clone().or_else(|| found.as_ref().map(|found| context.home.address_book(found)));
     let mut chain = Chain::connect(rpc, found.map_or_else(|| load_book(book), Ok)?).await?;
     chain.require_contracts().await?;
     let book = std::path::absolute(file.as_deref().unwrap_or(book));
     let book = book.or_fail(ErrorKind::Setup, "cannot find the address book")?;
-    // This reads the former address book, which may be replaced below.
+
+    // The default escrow account stays only if the market does. Telling that needs the former address book, so it comes
+    // before the book is written.
     let wallet = args.wallet.or_else(|| context.configured_wallet(&chain.book));
+    // Reads of logs begin at the book's start block, so a wrong one is corrected from the chain.
     let is_corrected = chain.verify_start_block().await;
     let tokens = Tokens::load(&chain).await?;
     if let Some(token) = &args.token {
         tokens.find(token)?;
     }
+
+    // All is checked: write the address book and the configuration.
     if file.is_some() {
         iono_launch::write_book(&book, &chain.book)?;
         context.output.note(&format!("wrote {}", book.display()));
@@ -62,6 +71,7 @@ async fn with_address_book(context: &Context, args: &Init) -> Result<Report> {
     if context.key().is_err() {
         context.output.note("next: `iono wallet new` makes a key");
     }
+
     let symbols: Vec<&str> =
         tokens.0.iter().filter(|token| token.enabled).map(|token| token.symbol.as_str()).collect();
     let result = Configured {

@@ -66,6 +66,7 @@ async fn show(context: &Context, id: &str) -> Result<Report> {
 
 async fn resume(context: &Context, id: &str, mode: RunMode, budget: Option<String>) -> Result<Report> {
     let job = context.home.jobs().open(&find::id(context, id).await?).await?;
+    // A running task that another computer has started cannot start again here, so it is only followed and fetched.
     let mode = if job.status().can_only_be_followed() { RunMode::Fetch } else { mode };
     let progress = JobProgress::new(&context.output, job.spec());
     let client = progress.client(context).await?;
@@ -74,7 +75,8 @@ async fn resume(context: &Context, id: &str, mode: RunMode, budget: Option<Strin
 
 async fn stop(context: &Context, id: &str) -> Result<Report> {
     let job = context.home.jobs().take_over(&find::id(context, id).await?).await?;
-    // A process that has followed the job has stopped it by now.
+    // `take_over` has stopped any process that followed the job, and that process has stopped the job. Only a job with
+    // open leases and no process, a detached one, is left to stop here.
     if job.summary().state != JobState::Detached {
         return Ok(view::report(&job.status()));
     }

@@ -34,7 +34,8 @@ pub(super) async fn warn_if_renamed(context: &Context, lease: u64, name: &str) -
     Ok(())
 }
 
-/// Warns before a second lease gets a name. It is no error, since scripts deploy one file many times.
+/// Warns if a running lease already has the name that a new one is about to get. That is no error, since scripts deploy
+/// one file many times.
 pub(super) async fn warn_if_running(context: &Context, name: &str) -> Result<()> {
     if let Some(lease) = context.client().await?.running_leases_named(name).await?.last() {
         context.output.warn(&format!(

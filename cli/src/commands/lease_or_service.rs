@@ -59,8 +59,8 @@ async fn find_one_lease(context: &Context, text: &str) -> Result<Lease> {
     }
 }
 
-/// Finds the lease or the service that an argument names. A name that leads to one lease which has not ended means that
-/// lease, also if a service has it too.
+/// Finds the lease or the service that an argument names. If a lease and a service have the same name, the lease wins
+/// unless it has ended.
 async fn find(context: &Context, text: &str) -> Result<Target> {
     let found = lease_name::find(context, text).await;
     #[cfg(feature = "services")]

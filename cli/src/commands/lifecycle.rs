@@ -57,6 +57,7 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
     if let Some(plan) = args.renewal.plan() {
         return start_renewal(&lease, &plan, args.duration).await;
     }
+    // Without `--renew`, the parser requires either a duration or `--no-renew`.
     let Some(seconds) = args.duration.filter(|_| !args.no_renew) else { return end_renewal(&lease).await };
     Box::pin(lease.check_more_time_is_served()).await?;
     let extended = match &args.max_rate {
@@ -89,6 +90,7 @@ async fn end_renewal(lease: &Lease) -> Result<Report> {
 
 pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
     let Some(name) = args.lease.as_ref().filter(|_| !args.all) else { return close_all(context).await };
+    // Closing a job's lease could lose its outputs, which this refuses.
     #[cfg(feature = "jobs")]
     context.home.jobs().check_close(name)?;
     let closed = lease_name::find(context, name).await?.close().await?;
@@ -111,8 +113,9 @@ async fn whole_price_of(client: &Client, leases: &[&Closed]) -> Option<WholePric
     client.price_of_leases(&costs?).await
 }
 
-/// Tells the user of money that renewals have left unspent. The money of a renewal is in an escrow account that its
-/// owner has never chosen, and that other orders do not use.
+/// Reminds the user of unspent money if one of these escrow accounts pays for renewals. Such an account belongs to the
+/// renewal key, a spending key that the client makes by itself. The user has never chosen it, and other orders do not
+/// use it, so its money is easily forgotten.
 async fn note_unspent_renewals(context: &Context, wallets: &[u64]) {
     let Ok(client) = context.client().await else { return };
     for wallet in wallets {
@@ -155,6 +158,7 @@ async fn close_all(context: &Context) -> Result<Report> {
     })
 }
 
+/// One outcome of closing many leases. An order that had no lease yet has been ended instead.
 pub(super) fn describe_ending(ending: &Ending, is_dry_run: bool) -> String {
     let order = ending.order;
     if let Some(error) = &ending.error {

@@ -48,6 +48,9 @@ pub(super) async fn of_lease(context: &Context, lease: &Lease, query: &LogQuery)
     let labels = query.service.is_none() && has_several_replicas(lease).await;
     let mut writer = Writer::new(context.output.clone(), query.follow);
     let mut lines = if query.follow { lease.follow_logs(query).await? } else { lease.logs(query).await? };
+
+    // Lines without a line break yet, such as progress bars, come as a stream of their own. Only followed text shows
+    // them.
     let mut unfinished = if query.follow && !context.output.json {
         lease.unfinished_lines(query.service.as_deref()).await?
     } else {

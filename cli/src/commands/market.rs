@@ -1,4 +1,7 @@
 //! `iono market`: tables of providers, free GPUs and recent prices.
+//!
+//! Two tables tell of a provider's conduct. A "false end" is a tenant's mark that the provider lied about why it closed
+//! a lease. An "abuse end" is a lease that the provider has ended as a violation of its rules.
 
 use std::collections::BTreeMap;
 

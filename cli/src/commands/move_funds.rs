@@ -1,4 +1,4 @@
-//! `iono move`.
+//! `iono move`: moves the free money of an escrow account to the successor, which is the market that follows this one.
 
 use std::path::Path;
 

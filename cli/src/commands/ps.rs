@@ -37,6 +37,8 @@ struct Columns {
 pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
     let owner = context.address().await?;
     let mut overview = context.client().await?.lease_overview(args.all).await?;
+
+    // Warn of what needs attention.
     for (lease, until) in &overview.volumes_kept_until {
         let until = time::format_timestamp(until.saturating_mul(1_000));
         context.output.warn(&format!(
@@ -49,6 +51,7 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
     for finding in LeaseHealth::findings_of(&healths) {
         context.output.warn(&finding.to_string());
     }
+
     let LeaseList { leases, omitted } = overview.list;
     if leases.is_empty() {
         context.output.note(&if omitted == 0 {
@@ -58,6 +61,8 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
         });
         return Ok(Report::new(&leases, ""));
     }
+
+    // Join each lease with its renewal, its provider's notice and the name of its spending key.
     let mut head = vec!["LEASE", "NAME", "STATE", "READY", "URL", "LEFT", "PRICE", "PROVIDER"];
     let mut listed = Vec::new();
     for summary in leases {
@@ -66,6 +71,8 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
         let spending_key = overview.key_names.get(&summary.wallet).cloned();
         listed.push(Listed { summary, bill: None, outlook, spending_key });
     }
+
+    // Add the optional columns, in the order in which `row` fills them.
     let columns = Columns {
         renewal: listed.iter().any(|entry| entry.outlook.renewal.is_some()),
         // The escrow account matters when it tells the leases of others from one's own.
@@ -79,6 +86,7 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
     }
     #[cfg(feature = "jobs")]
     {
+        // A job's lease is shown under the job's name.
         let mut names = context.home.jobs().names_by_lease(context.client().await?).await?;
         for Listed { summary, .. } in &mut listed {
             summary.name = names.remove(&summary.order).or(summary.name.take());

@@ -49,6 +49,8 @@ fn describe(with_gas: &QuoteWithGas, verbose: bool) -> String {
     format_pairs(&pairs)
 }
 
+/// Describes the part of the rent that pays for the provider's own transactions. `max_dollars` is the most that the
+/// order pays for its whole duration.
 fn describe_gas(gas_dollars: f64, max_dollars: f64) -> String {
     let text = format!("{} of that, for the provider's transactions", format_dollars(gas_dollars));
     if gas_dollars < max_dollars {

@@ -1,4 +1,8 @@
 //! `iono rewards`: claims, settings of stakers and owners, and closed eras (SP-4, SP-47, SP-49).
+//!
+//! An era is the period of rewards, a day by default. Keepers, which anybody may run, close eras and carry out
+//! automatic claims. A pool is all stake at one provider. `classes` is an optional distributor, in which the providers
+//! of each class of work share a pot.
 
 use iono_client::Result;
 use iono_client::eras::hundredths;

@@ -1,4 +1,5 @@
-//! `iono service`.
+//! `iono service`: parses and prints. The crate `iono-service-commands` does the work, and gets the user's key, folders
+//! and terminal through the trait `Tenant`.
 
 mod changes;
 pub(super) mod logs;
@@ -74,7 +75,8 @@ fn named(args: &Named) -> iono_service_commands::Named<'_> {
     iono_service_commands::Named { name: &args.name, wallet: args.wallet }
 }
 
-/// Refuses `--dry-run`. The commands that only change files have no transaction to show instead.
+/// Refuses `--dry-run`. These commands change a service's files or run its controller, and the controller sends the
+/// transactions later. So there is no list of transactions to show.
 fn refuse_dry_run(context: &Context) -> Result<()> {
     if context.global.dry_run {
         return Err(Error::new(
@@ -119,7 +121,7 @@ async fn down(context: &Context, args: &Named, skips_snapshot: bool) -> Result<R
     let service = named(args).find(context).await?;
     let progress = context.output.progress();
     progress.wait(&format!("ending {}", service.name));
-    // Ctrl-C could not end the question for a passphrase once signals are caught.
+    // This decrypts the key. A missing or wrong passphrase fails here, before anything is ended.
     context.signer().await?;
     let on_stored = byte_count::progress(&context.output, "stored");
     let ending = Ending { skips_snapshot, on_stored: &on_stored };

@@ -1,4 +1,5 @@
-//! `iono snapshot`.
+//! `iono snapshot`: copies a lease's volumes into a vault, and back into a new lease. The snapshots of one name are a
+//! series, in which each has a number, as in `db/3`.
 
 pub(super) mod origin;
 

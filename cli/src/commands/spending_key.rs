@@ -1,4 +1,7 @@
 //! `iono spending-key`: keys with which others rent within a daily limit.
+//!
+//! A spending key is a contract with an escrow account of its own. Its signer is the account that rents through it, and
+//! needs money for gas. With `--unsigned-for`, the owner's transactions are written to a file instead.
 
 mod request;
 mod revoke;
@@ -92,7 +95,7 @@ async fn collect(context: &Context, name: &str) -> Result<Report> {
     Ok(Report::new(&Collected { collected_spon }, text))
 }
 
-/// The account's own key of this name, or else the one that it signs for.
+/// The spending key of this name that the account owns, or else the key in use, whose signer the account is.
 async fn find(context: &Context, name: &str) -> Result<SpendingKey> {
     let client = context.client().await?;
     if let Some(key) = client.spending_key_named(name).await? {
@@ -106,6 +109,7 @@ async fn find(context: &Context, name: &str) -> Result<SpendingKey> {
         .hint("`iono spending-key ls` lists yours"))
 }
 
+/// Deposits into the key's escrow account, and then sends its signer the money for gas.
 async fn pay(client: &Client, key: &SpendingKey, payment: &Payment) -> Result<()> {
     if payment.deposit.is_zero() {
         return client.send_gas_money(payment.signer, &payment.gas).await;

@@ -1,4 +1,7 @@
 //! `iono ssh`: starts OpenSSH, writes its configuration, or serves it.
+//!
+//! The lease needs no sshd. OpenSSH runs `iono ssh` with `--stdio` as its `ProxyCommand`, and that process is the SSH
+//! server: it passes the session on through the lease API.
 
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -27,12 +30,15 @@ pub(crate) async fn run(context: &Context, args: &Ssh) -> Result<Report> {
         iono_ssh::serve(replica, folder.host_key()?, stdio()?).await?;
         return Ok(Report::streamed(0));
     }
-    // A mistyped service is reported now, and no provider chooses a name in the user's configuration.
+
+    // A mistyped service is reported now, and not from within ssh. The service's name can come from the provider and
+    // ends up in the user's SSH configuration, so it may only have letters, digits and dashes.
     let is_known = lease.services().await?.iter().any(|service| service.name == replica.service());
     if !is_known || !replica.service().bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
         let why = format!("lease {} runs no service {}", args.lease, replica.service());
         return Err(Error::new(ErrorKind::NotFound, why).hint("`iono status` lists its services"));
     }
+
     let host = host(context, args, lease.id(), replica.service())?;
     if !args.config {
         let options = folder.options(&host)?.into_iter().flat_map(|option| ["-o".to_owned(), option]);
@@ -44,6 +50,7 @@ pub(crate) async fn run(context: &Context, args: &Ssh) -> Result<Report> {
             "install OpenSSH's client, or use `iono shell`",
         );
     }
+
     let home = std::env::home_dir().ok_or_else(|| Error::new(ErrorKind::Setup, "no home folder is known"))?;
     let included_in = home.join(".ssh/config");
     let entry = folder.install(&host, &included_in)?;
@@ -54,13 +61,14 @@ pub(crate) async fn run(context: &Context, args: &Ssh) -> Result<Report> {
 /// Standard input and output as one stream.
 fn stdio() -> Result<impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + use<>> {
     use std::os::fd::AsFd as _;
-    // The standard library's own output looks for line ends in all that it writes.
+    // The standard library's stdout is buffered by lines, which does not suit a binary stream. So a plain file is used.
     let output =
         std::io::stdout().as_fd().try_clone_to_owned().or_fail(ErrorKind::Failed, "cannot use stdout")?;
     Ok(tokio::io::join(tokio::io::stdin(), tokio::fs::File::from_std(output.into())))
 }
 
-/// The host, whose proxy works with this command's options from any folder.
+/// The lease as a host for OpenSSH. Its proxy command repeats this command's options with absolute paths, so that it
+/// works from any folder.
 fn host(context: &Context, args: &Ssh, lease: u64, service: &str) -> Result<Host> {
     let text = |path: &Path| std::path::absolute(path).unwrap_or_default().to_string_lossy().into_owned();
     let program = std::env::current_exe().or_fail(ErrorKind::Setup, "cannot find this program's path")?;

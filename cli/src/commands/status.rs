@@ -19,6 +19,7 @@ use crate::output::{Report, format_pairs, table};
 pub(super) struct Outlook {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) renewal: Option<RenewalStatus>,
+    /// Set if the provider drains: it will not extend or renew the lease.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) notice: Option<Notice>,
 }
@@ -42,6 +43,8 @@ pub(super) async fn of_lease(context: &Context, handle: &Lease) -> Result<Report
     let text = match &status {
         Status::Order(order) => format_order(order, verbose),
         Status::Lease(lease) => {
+            // Only an active or paused lease has a health, whose findings are shown below. Any other lease only has
+            // warnings, such as of the limits that it has reached.
             if lease.health().is_none() {
                 lease.warnings().iter().for_each(|warning| context.output.warn(warning));
             }
@@ -49,6 +52,8 @@ pub(super) async fn of_lease(context: &Context, handle: &Lease) -> Result<Report
                 if let Some(reason) = lease.abuse_reason() {
                     context.output.warn(reason);
                 }
+                // If the lease has ended on its provider's word alone, the tenant is told that it can mark the end as
+                // false.
                 handle.suggest_mark().await;
             } else {
                 let (renewal, notice) = tokio::try_join!(handle.renewal(), handle.notice())?;

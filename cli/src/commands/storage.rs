@@ -1,4 +1,8 @@
 //! `iono storage`: vaults and their objects.
+//!
+//! A vault is a tenant's encrypted files at several holders, whose rent is paid from the vault's fund. Its undo time is
+//! the number of days for which it keeps removed data, so that an earlier state can be read. In this module, the
+//! "wallet" is the owner's key, as opposed to a credential, which only reads and writes one vault.
 
 pub(super) mod advice;
 mod credential;
@@ -30,10 +34,11 @@ use crate::args::storage::{DEFAULT_SLICE_MIB, Serve, Storage, StorageCommand as 
 use crate::context::Context;
 use crate::output::{Output, Report};
 
-/// The undo time of a new vault. A theft during a holiday is then still noticed in time.
+/// The undo time of a new vault. It is long enough that data which a thief deletes during the owner's holiday can still
+/// be restored.
 const NEW_VAULT_UNDO_DAYS: u16 = 30;
-/// The prefix of the names of services' vaults. The vault of a service keeps snapshots of its own, so it would pay for
-/// a second history.
+/// The prefix of the names of services' vaults. Such a vault does not get [`NEW_VAULT_UNDO_DAYS`]: it keeps a series of
+/// snapshots anyway, and would pay for a second history.
 const SERVICE_VAULT_PREFIX: &str = "service-";
 
 pub(crate) async fn run(context: &Context, args: Storage) -> Result<Report> {
@@ -53,11 +58,15 @@ async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
     if context.global.dry_run && !allows_dry_run {
         return Err(Error::new(ErrorKind::Usage, "this command has no dry run"));
     }
+
+    // Links and sites open the vault themselves, since downloading a link needs no key.
     if let Command::Sharing(command) = command {
         return sharing::run(context, name, command).await;
     }
     let output = &context.output;
     warn_of_idle_options_of_get(output, &command, slice_mib);
+
+    // These commands do not work on the vault's present state, so it is not opened here for them.
     let access = ChosenAccess::of(context, &name, slice_mib).await?;
     match command {
         Command::Vaults => return Ok(lists::vaults(output, &Vault::all(access.wallet()?).await?)),
@@ -75,11 +84,13 @@ async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
         }
         _ => {}
     }
+
     let vault = Arc::new(open_for(&command, &access, &name, output).await?);
     show_warning(&vault, &name, output);
     let adds_data = (is_upload && !context.global.dry_run) || matches!(command, Command::Serve(_));
     let report = perform(context, &access, &name, Arc::clone(&vault), command).await;
-    // This also follows a failure, which may have come from the limit.
+    // More data costs more rent, so the fund's daily limit may have to rise. This also follows a failure, which a limit
+    // that was too low may have caused.
     if adds_data {
         money::fit_daily_limit(&vault, output).await;
     }
@@ -154,6 +165,7 @@ async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: 
         }
         Command::Recover { force } => access.recover(*force, &note).await,
         Command::Pay { .. } | Command::Lock | Command::Unlock => {
+            // These have to work even if the vault's journal has a commit that cannot be read.
             Vault::open_without_journal(&access.wallet()?.resolve().await?).await
         }
         _ => access.open().await,
@@ -204,7 +216,8 @@ async fn perform(
         Command::Lock => Ok(with_name(rescue::lock(output, &vault, access.wallet()?).await?)),
         Command::Unlock => rescue::unlock(&vault, access.wallet()?).await,
         Command::Dismiss { folder: Some(folder) } => {
-            // The machine that is backed up has no business ending its own alarm.
+            // Only the owner's key may end a schedule. The machine that is backed up has just a credential, and must
+            // not switch off the alarm about its own missed backups.
             access.wallet()?;
             rescue::end_schedule(&vault, &folder).await
         }

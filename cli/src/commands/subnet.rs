@@ -46,6 +46,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<Report> {
 }
 
 async fn parse_terms(client: &Client, terms: &SubnetTerms) -> Result<Terms> {
+    // Token 0 is SPON.
     let delegation = client.tokens().await?.by_id(0)?.parse(&terms.min_delegation)?;
     Ok(Terms { share_bp: terms.share, min_delegation: delegation.into() })
 }

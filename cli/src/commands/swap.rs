@@ -1,4 +1,7 @@
 //! `iono swap`: the pool, limit orders, STB and the swap reserve.
+//!
+//! The pool trades SPON for dollars. STB is a stablecoin, wrapped one to one. The swap reserve gets a part of the fees
+//! of function calls, and buys SPON with it.
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_economy::exchange::{Buyback, DEFAULT_SLIPPAGE, Exchange, Side};
@@ -20,6 +23,7 @@ pub(super) async fn run(context: &Context, args: Swap) -> Result<Report> {
         Swap::Sell { spon, slippage } => {
             economy.swap(Side::Sell, &spon, slippage.unwrap_or(DEFAULT_SLIPPAGE)).await?
         }
+        // The flag of `wrap` says whether to unwrap.
         Swap::Wrap { amount } => economy.wrap(&amount, false).await?,
         Swap::Unwrap { amount } => economy.wrap(&amount, true).await?,
         Swap::Fill { file, pay, take } => {

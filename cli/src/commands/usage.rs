@@ -1,4 +1,7 @@
 //! `iono usage`: funds and channels of billing by use.
+//!
+//! A fund is money that is set aside for one vault or one VPN pass. A channel reserves a part of it for one payee. The
+//! fund's manager, such as a vault's indexer, may open channels up to a daily limit.
 
 use iono_client::Result;
 use iono_usage::{FundSummary, UsageBook};

@@ -1,4 +1,7 @@
 //! `iono vpn`: passes, their devices, and the SOCKS5 proxy (ST-5, SB-9).
+//!
+//! An exit is a provider's daemon through which users reach the internet. A pass is money that is reserved for one
+//! user's traffic at one exit. Its traffic stops when that money, its limit, is used up.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -58,7 +61,8 @@ pub(crate) async fn run(context: &Context, args: Vpn) -> Result<Report> {
     })
 }
 
-/// Connects to the chain. `status` and `top-up` get there also through a tunnel whose pass is at its limit.
+/// Connects to the chain. If this machine is in a tunnel whose pass is at its limit, the chain cannot be reached.
+/// `status` and `top-up` then ask the exit to let requests to the RPCs through, and try again.
 async fn connect<'a>(context: &'a Context, command: &Command) -> Result<&'a Client> {
     let connected = context.client().await;
     let is_cut_off = connected.as_ref().is_err_and(|error| error.kind == ErrorKind::Rpc);

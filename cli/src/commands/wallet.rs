@@ -161,8 +161,9 @@ fn show(context: &Context, name: Option<&str>) -> Result<Report> {
     Ok(Report::new(&KeyEntry::new(&key, address), text))
 }
 
-/// The key that `iono wallet show` prints. People send real money to the address that `show` prints. So it never prints
-/// that of the devnet's key, which is deleted with the devnet, in place of the user's own.
+/// The key that `iono wallet show` prints. People send real money to that address, and the devnet's key is deleted with
+/// the devnet. So the user's own key is shown even while commands use the devnet. The devnet's key is shown, with a
+/// warning, only with `--devnet` or if the user has no key.
 fn key_to_show(context: &Context, name: Option<&str>) -> Result<KeyFile> {
     let home = &context.home;
     if home.is_on_devnet() && name.is_none() {
@@ -183,7 +184,7 @@ pub(crate) async fn account(context: &Context) -> Result<Report> {
     let client = context.client().await?;
     let chain = client.chain();
     let (balances, delegation) = tokio::try_join!(client.balances(), Delegation::of(chain, address))?;
-    // When the paymaster fails, its user needs this command for the address to which to send ether.
+    // A failing paymaster must not fail this command: its user then needs to see the address, to send ether to it.
     let payment = GasPayment::of(chain, address).await.unwrap_or_else(|error| {
         context.output.warn(&format!("{error}; until that is mended, the key needs ether"));
         GasPayment::Ether

@@ -1,4 +1,5 @@
-//! `iono watch`.
+//! `iono watch`: looks at all that the key rents, once or again and again, and reports what needs attention. This file
+//! turns the options into the settings and destinations of a `Watcher`, from the crate `iono-watch`.
 
 use std::time::Duration;
 
@@ -61,7 +62,7 @@ fn destinations(output: &Output, args: &Watch) -> Result<Destinations> {
 
 fn webhook(args: &Watch) -> Result<Option<Webhook>> {
     let url = match &args.webhook_file {
-        // The error would repeat it.
+        // A webhook's URL is a secret. If it were tried as a path, the error about the missing file would print it.
         Some(path) if path.to_string_lossy().contains("://") => {
             return Err(Error::new(ErrorKind::Usage, "--webhook-file takes a file, and not the URL itself")
                 .hint("other users can read a command's arguments, so write the URL into a file"));
@@ -82,7 +83,7 @@ fn webhook(args: &Watch) -> Result<Option<Webhook>> {
 }
 
 async fn settings(context: &Context, args: &Watch, destinations: &Destinations) -> Result<Settings> {
-    // A chain that is away is a finding, but a missing configuration is an error.
+    // The watcher reports a chain that does not answer as a finding. A missing configuration is an error at once.
     let Some(book) = context.address_book().filter(|_| !context.rpc().is_empty()) else {
         return Err(Error::new(ErrorKind::Setup, "no network is configured")
             .hint("`iono init --rpc URL --address-book FILE` joins one"));

@@ -12,7 +12,8 @@ const OPENER_TIMEOUT: Duration = Duration::from_secs(2);
 /// One of these is set under X11, under Wayland, and in WSL, which uses the browser of Windows.
 const SCREEN_VARIABLES: [&str; 3] = ["DISPLAY", "WAYLAND_DISPLAY", "WSL_DISTRO_NAME"];
 
-/// Opens a link. Its key goes through a file that only the owner can read: other users see a program's arguments.
+/// Opens a link in the browser. The link contains a secret, and other users can see a program's arguments. So the
+/// browser is given a file that only its owner can read, and that redirects to the link.
 pub(crate) async fn open(context: &Context, link: &str) {
     if !has_screen() {
         return;

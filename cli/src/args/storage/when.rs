@@ -77,6 +77,7 @@ impl FromStr for When {
     }
 }
 
+/// Parses a time with its offset from UTC, such as `2026-01-05T09:30+02:00`.
 fn with_offset(text: &str) -> Option<When> {
     let spaced = text.replacen(['T', 't'], " ", 1);
     let formats = ["%Y-%m-%d %H:%M:%S%.f %#z", "%Y-%m-%d %H:%M %#z"];
@@ -90,6 +91,7 @@ fn ago(text: &str) -> Option<When> {
     humantime::parse_duration(span.trim_end()).ok().map(When::Ago)
 }
 
+/// Parses a day in UTC, with or without a time, such as `yesterday` or `2026-01-05 09:30`.
 fn in_utc(text: &str) -> Option<When> {
     let text = text.to_ascii_lowercase();
     if let Some(day) = Day::parse(&text) {

@@ -1,4 +1,8 @@
 //! `iono admin challenge-rules`: the version of the rules of challenges, and from when providers need a speed.
+//!
+//! A challenge is a puzzle with which Slark nodes check a provider's hardware. A provider registers its speed: the
+//! number of the puzzle's tasks that each of its cores does in a second. Providers without a speed get the puzzles of
+//! version 1, until governance requires a speed. From then on they count as not ready.
 
 use iono_admin::challenge_rules::{self, Schedule};
 use iono_client::Result;
@@ -42,6 +46,7 @@ fn describe(schedule: &Schedule) -> String {
     format!("challenges follow {rules}\n{speed}")
 }
 
+/// Says from which era providers need a speed. Era 0 means that none is required.
 fn describe_speed(from_era: u32) -> String {
     match from_era {
         0 => "providers without a speed keep the earlier puzzles".to_owned(),

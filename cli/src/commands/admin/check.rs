@@ -45,6 +45,8 @@ fn describe_holder(Holder { address, name }: &Holder) -> String {
     }
 }
 
+/// Writes the contracts' sources for block explorers. It fails for each contract whose code on the chain is not what
+/// these sources give.
 pub(super) async fn verify(context: &Context, args: &Verify) -> Result<Report> {
     let chain = context.chain().await?;
     let contracts = Contracts::find(args.repository.as_deref())?;
@@ -74,7 +76,8 @@ fn source_row(source: &Source) -> Vec<String> {
     vec![source.name.clone(), source.address.to_string(), input]
 }
 
-/// If there are names, writes them as an error and gives the report the exit code of a failure.
+/// If `names` is not empty, prints `why` with the names as an error, and gives the report a failure's exit code. The
+/// report itself is still printed.
 fn fail_if_any(context: &Context, report: Report, why: &str, names: &[&str]) -> Report {
     if names.is_empty() {
         return report;

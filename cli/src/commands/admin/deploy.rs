@@ -96,7 +96,8 @@ fn book_file(context: &Context, args: &Deploy) -> Result<PathBuf> {
     std::path::absolute(file).or_fail(ErrorKind::Setup, "cannot find the address book's folder")
 }
 
-/// All later commands use the configured address book, so another market replaces it only if the user names the file.
+/// Fails if the configured address book belongs to another market than the one that is being deployed. All later
+/// commands use that file, so it is overwritten with another market only if the user names it.
 fn refuse_book_of_other_market(file: &Path, market: &AddressBook) -> Result<()> {
     if AddressBook::load(file).is_ok_and(|configured| !configured.is_same_market(market)) {
         let message = format!("the configured {} is the address book of another market", file.display());

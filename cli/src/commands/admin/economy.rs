@@ -1,4 +1,5 @@
-//! `iono admin split`, `reserve`, `supply`, `committee` and `council`.
+//! `iono admin split`, `reserve`, `supply`, `committee` and `council`: governance of the optional economy. The split
+//! divides the fees of function calls, and the swap reserve buys SPON with its part of them.
 
 use iono_admin::committees::Committees;
 use iono_admin::council::Council;
@@ -14,7 +15,7 @@ use crate::commands::text::date;
 use crate::context::Context;
 use crate::output::{Report, table};
 
-/// Sets the split, or shows it if there are no parts.
+/// Sets the split of call fees to seven parts in basis points, or shows the split if `parts` is empty.
 pub(super) async fn split(context: &Context, parts: &[u16]) -> Result<Report> {
     let client = context.client().await?;
     if let Ok(parts) = SplitParts::try_from(parts) {

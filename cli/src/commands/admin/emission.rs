@@ -1,4 +1,5 @@
-//! `iono admin emission` (ST-10, SB-5, SS-15).
+//! `iono admin emission`: the schedule of how much SPON each era may mint for rewards (ST-10, SB-5, SS-15). A schedule
+//! can also have splits, which divide that SPON among liveness, bonus, licenses and the foundation.
 
 use iono_admin::emission::{Emission, Schedule, ScheduledSplit};
 use iono_client::Result;

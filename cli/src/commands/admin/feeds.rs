@@ -1,4 +1,7 @@
 //! `iono admin feed`: the optional price feeds.
+//!
+//! A feed prices a token by an aggregator with Chainlink's interface. The price that counts follows the aggregator's
+//! answer, but stays within one step of a checkpoint, which can move once a day.
 
 use iono_admin::price_feeds::{self, Feed};
 use iono_client::Result;

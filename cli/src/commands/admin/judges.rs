@@ -53,6 +53,7 @@ async fn describe(chain: &Chain, status: JudgeStatus) -> Result<String> {
     let JudgeStatus { judge, from, frozen, frozen_by_governance } = status;
     let (_, now) = chain.head().await?;
     Ok(match from {
+        // `from` is the time from which the judge may act. A frozen judge has none, like an account that is no judge.
         None if frozen_by_governance => format!("{judge} is a judge, and frozen by governance"),
         None if frozen => format!("{judge} is a judge, and frozen"),
         None => format!("{judge} is no judge"),

@@ -1,4 +1,7 @@
 //! `iono admin judge limit`, `mint-limit` and `min-version`: limits whose change can have a delay. Also `mint`.
+//!
+//! A raise of the judges' limit or of the mint limit counts only after a delay, and a reduction counts at once. A new
+//! minimum version always waits. In each function, `next` is the value to set; without it the limit is shown.
 
 use alloy::primitives::Address;
 use iono_admin::{Limit, judges, minting, reward_rules};

@@ -1,4 +1,7 @@
 //! `iono admin paymaster`: who pays the gas of keys without ether.
+//!
+//! A paymaster is a contract of ERC-4337 that pays for users' transactions. A token paymaster charges them in a token.
+//! A sponsor pays from its owner's deposit, up to daily caps. Users learn of either from the address book.
 
 use iono_bindings::account_abstraction::Paymaster;
 use iono_client::Result;
@@ -52,6 +55,7 @@ async fn close(context: &Context) -> Result<Report> {
     Ok(Report::new(&closed, format!("the sponsor at {} is closed; {stake}", closed.address)))
 }
 
+/// Names a paymaster in the address book's file, or removes the one that is named if `entry` is `None`.
 fn write_book(context: &Context, entry: Option<&Paymaster>) -> Result<()> {
     if context.global.dry_run {
         context.output.note("dry run: the address book was not written");

@@ -22,6 +22,8 @@ pub(super) async fn run(context: &Context, args: Rules) -> Result<Report> {
     if differences.is_empty() {
         return Ok(Report::new(&by_name(&rules), "the rules have these values already"));
     }
+    // The split divides each era's new SPON among the kinds of rewards. The emission's schedule can have splits too,
+    // and they win over the one in the rules.
     if rules.is_split_overridden().await {
         context.output.warn(
             "the emission's schedule has splits of its own, which count until `iono admin emission set` replaces it",

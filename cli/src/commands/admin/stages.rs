@@ -1,4 +1,7 @@
 //! `iono admin stage`: lists, announces and installs the stages that a launch has left out.
+//!
+//! A stage is a group of contracts that a market can add after its launch. Governance announces the stage's code, and
+//! after a period of notice anybody can install it.
 
 use std::path::Path;
 

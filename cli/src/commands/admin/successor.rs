@@ -1,4 +1,5 @@
-//! `iono admin successor`.
+//! `iono admin successor`: names the market that follows this one. After a period of notice, that market gets the
+//! authority over SPON, and users can move to it.
 
 use iono_admin::successor;
 use iono_client::Result;
@@ -23,7 +24,8 @@ pub(super) async fn run(context: &Context, args: Successor) -> Result<Report> {
         Successor::Show => Vec::new(),
         Successor::Deploy => successor::deploy(client).await?,
         Successor::Name { deployer } => {
-            // A market in stages is named by a contract, which its deployer's key leads to.
+            // A market is identified by the account from which its contracts' addresses derive. If it was launched in
+            // stages, that account is its contract `Stages`, and not the key that the user names.
             let book = iono_launch::read_book(context.rpc(), deployer).await?;
             successor::name(client, book.deployer.unwrap_or(deployer)).await?
         }

@@ -1,4 +1,7 @@
 //! What a function has not answered, as text.
+//!
+//! A request is a call that was asked for on the chain. A trigger calls the function without a caller, such as by a
+//! schedule.
 
 use iono_functions::backlog::Backlog;
 

@@ -38,7 +38,8 @@ fn read_file(path: &Path) -> io::Result<Bytes> {
     Ok(bytes.into())
 }
 
-/// Calls a function over HTTP, signing with the chosen key.
+/// Returns a client that calls the function over HTTP, and signs with the chosen key. `payer` is the account whose
+/// budget pays, if that is not the caller's own.
 pub(super) async fn caller(context: &Context, function: Function, payer: Option<Address>) -> Result<Caller> {
     if context.global.dry_run {
         return Err(Error::new(
@@ -55,6 +56,7 @@ struct Called<'a> {
     #[serde(flatten)]
     result: &'a CallResult,
     book: Address,
+    /// What a contract needs to check the result.
     verify: Option<VerifyInput>,
     #[serde(skip_serializing_if = "Option::is_none")]
     whole_price: Option<WholePrice>,

@@ -1,4 +1,7 @@
 //! `iono fn complain`, `flag`, `source`, `bond` and `rate`.
+//!
+//! The first three file a case, which takes a deposit and which a committee decides by a vote on a motion. A bond is
+//! SPON that an owner stakes on a function.
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_economy::filing::Request;
@@ -27,6 +30,7 @@ pub(super) async fn run(context: &Context, args: FunctionCase) -> Result<Report>
         }
         FunctionCase::Flag { function, activity, evidence, .. } => {
             let id = functions.find(&function).await?.id;
+            // `--lift` excludes an activity, and a request without an activity asks to lift the flag.
             let request = Request::Flag(id, activity.as_deref());
             Ok(motions::report(&economy.file(request, &evidence).await?))
         }

@@ -1,4 +1,4 @@
-//! `iono fn cost`.
+//! `iono fn cost`: what a function would cost in this market, or with `--paper` by the Stratosphere whitepaper's table.
 
 use iono_client::Result;
 use iono_functions::cost::PaperCost;

@@ -55,6 +55,8 @@ async fn log(context: &Context, name: &str) -> Result<Report> {
     Ok(Report::new(&writes, table(&["WRITE", "TIME", "BY", "SQL"], rows)))
 }
 
+/// Has each node hash its rows: all of them, or those that a fresh random seed chooses. A node that is left out of the
+/// agreed result is "unpaid", and has not proven that it holds the rows.
 async fn audit(context: &Context, name: &str, all: bool) -> Result<Report> {
     let query = if all { Query::Digest } else { Query::Audit(B256::random()) };
     let result = read(context, name, &query).await?;

@@ -1,4 +1,7 @@
 //! `iono fn deploy` and `repair`: new versions of a function.
+//!
+//! A version is a function's code with its nodes and prices. A rollout rents a lease for each new node and publishes
+//! the version. Its owner pays each node for the gas of joining that version.
 
 use alloy::primitives::Address;
 use iono_client::{ErrorKind, Result};
@@ -47,6 +50,7 @@ pub(super) async fn repair(context: &Context, name: &str, rollout: Rollout) -> R
     report(function, &deployed).await
 }
 
+/// The client for functions. With `--renew`, it lets the providers renew the nodes' leases.
 async fn functions(context: &Context, rollout: &Rollout) -> Result<Functions> {
     let functions = Functions::of(context.client().await?)?;
     if !rollout.renew {
@@ -57,8 +61,8 @@ async fn functions(context: &Context, rollout: &Rollout) -> Result<Functions> {
     Ok(functions.renewing(renewal))
 }
 
-/// Awaits a rollout, and returns `None` after a signal. A rollout pauses the function's renewals for a while, so they
-/// are resumed then.
+/// Awaits a rollout, and returns `None` after a signal. A rollout pauses the renewal of the function's leases while
+/// nodes join. After a signal this resumes the renewal, or the leases would run out; a second signal skips that.
 async fn unless_interrupted(
     context: &Context,
     functions: &Functions,

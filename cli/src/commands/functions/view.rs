@@ -73,7 +73,9 @@ struct Details<'a> {
     #[serde(flatten)]
     backlog: &'a Backlog,
     interface: &'a Interface,
+    /// The providers of those nodes that lose stake if they reveal a false answer.
     pledged_providers: &'a [u32],
+    /// The address of the contract `FunctionBook`, at which contracts call the function.
     book: Address,
     findings: &'a [Finding],
 }
@@ -161,7 +163,8 @@ fn node_row(node: &NodeSummary) -> Vec<String> {
 
 fn reputation_row(node: &NodeSummary) -> Vec<String> {
     let reputation = &node.reputation;
-    // A provider without an uptime has had no calls, so its share in minorities means nothing.
+    // `minority` is the share of calls in which the node had another output or was late. A provider without an uptime
+    // has had no calls, so that share means nothing.
     let minority = reputation.uptime.is_some().then_some(reputation.minority);
     vec![
         node.provider.to_string(),
@@ -234,6 +237,7 @@ pub(super) fn budgets(budgets: &[BudgetSummary]) -> String {
     table(&["BUDGET", "CALLER", "BALANCE", "RESERVED", "NOTICE ENDS"], rows)
 }
 
+/// How many nodes agree on a call's result, and its price. The nodes that agree are those that the call pays.
 pub(super) fn agreement(result: &CallResult) -> String {
     let agreeing = result.paid.len();
     let nodes = agreeing + result.unpaid.len();
@@ -270,6 +274,9 @@ pub(super) fn trial(context: &Context, tried: &TrialWithWrites) -> Report {
     if let Some(warning) = &tried.warning {
         context.output.warn(warning);
     }
+
+    // Each run repeats the function's writes to web APIs. A server that honours idempotency keys applies one write for
+    // each different key.
     for writes in &tried.writes {
         let sent: usize = writes.by_run.iter().sum();
         text += &format!("\n{}: by their keys, {sent} writes count as {}", writes.target, writes.applied);

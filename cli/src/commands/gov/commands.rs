@@ -1,4 +1,6 @@
-//! Turns the commands of a proposal into calls: each runs as its executor would run it with `--dry-run`.
+//! Turns the commands of a proposal, such as `admin terms set commission=1500`, into calls of contracts. Each command
+//! runs as a dry run in the name of the executor, which is the contract that will carry out the proposal. The
+//! transactions that it would send become the calls.
 
 use std::sync::Arc;
 

@@ -22,6 +22,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<Report> {
             economy.file(request, &evidence).await?
         }
         Args::Ban { activity, lift, evidence } => {
+            // The flag says whether the activity is to be banned, or allowed again.
             economy.file(Request::Ban(&activity, !lift), &evidence).await?
         }
         Args::Mining => economy.open_mining().await?,

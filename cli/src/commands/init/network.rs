@@ -64,8 +64,8 @@ pub(super) async fn run(context: &Context, args: &Init, network: &str) -> Result
     Ok(Report::new(&Joined { trust: &trust, dry_run, written: Some(written) }, text))
 }
 
-/// A context with the endpoints of a network file. `--rpc` replaces the published endpoints. With either, the context
-/// has the user's own home, and never the devnet's.
+/// A context with the RPCs of a network file, or with those of `--rpc` if the user has named some. A context with named
+/// RPCs never turns to the devnet, so the configuration is written into the user's own home.
 fn with_endpoints_of(context: &Context, file: &NetworkFile) -> Result<Context> {
     let rpc = if context.global.rpc.is_empty() { &file.rpc } else { &context.global.rpc };
     Context::new(Global { rpc: rpc.clone(), ..context.global.clone() }, context.output.clone())
@@ -93,7 +93,8 @@ async fn write(
 ) -> Result<Written> {
     let new_key = make_first_key(context).await?;
 
-    // This reads the former address book, which may be replaced below.
+    // The default escrow account stays only if the market does. Telling that needs the former address book, so it comes
+    // before the book is written.
     let wallet = args.wallet.or_else(|| context.configured_wallet(book));
     let address_book = args.out.clone().unwrap_or_else(|| context.home.address_book(book));
     let address_book =

@@ -49,6 +49,7 @@ pub(super) async fn all(context: &Context) -> Vec<JobStatus> {
     let mut jobs = saved(context);
     let Some(found) = found else { return jobs };
     for status in found.jobs.iter().map(FoundJob::status) {
+        // What the leases tell replaces a saved copy of the job, unless a process on this computer is running that job.
         match jobs.iter_mut().find(|copy| copy.summary.job == status.summary.job) {
             Some(copy) if copy.summary.state == JobState::Running => {}
             Some(copy) => *copy = status,
@@ -69,7 +70,8 @@ fn needs_search(id_or_name: &str, saved: &Result<JobStatus>) -> bool {
     }
 }
 
-/// The job of another computer that is meant in place of the saved one.
+/// Looks for a job of another computer with this id or name, if `saved`, the local result, is missing or may be out of
+/// date. `None` means that the local result stands.
 async fn named_elsewhere(
     context: &Context,
     id_or_name: &str,

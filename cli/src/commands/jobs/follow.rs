@@ -41,6 +41,8 @@ pub(super) async fn follow(
     let options = RunOptions { buckets: super::buckets::of(context, job).await?, ..options };
     let mode = options.mode;
     let output = &context.output;
+
+    // The first signal, or the end of whoever reads stdout, tells the job to stop in order.
     let interruption = OnceLock::new();
     let interrupt = async {
         let first = tokio::select! {
@@ -56,13 +58,17 @@ pub(super) async fn follow(
             }
         });
     };
+
+    // A second signal gives up waiting for that.
     let second_interrupt = async {
         wait_for_signal().await;
         tokio::time::sleep(SAME_SIGNAL_TIME).await;
         wait_for_signal().await;
         output.warn("interrupted again: leases that are not closed are billed on");
     };
-    // A computer that shuts down sends SIGTERM, and an unattended job is meant to outlive that.
+
+    // A computer that shuts down sends SIGTERM, and an unattended job is meant to outlive that. So this process leaves
+    // such a job running. The branch is polled first below, before `interrupt` can take the signal for a stop.
     let shutdown = async {
         signal(SignalKind::terminate()).ok()?.recv().await?;
         if !job.can_be_left() {
@@ -70,6 +76,7 @@ pub(super) async fn follow(
         }
         interruption.set(Interruption::Signal).ok()
     };
+
     let ran = tokio::select! {
         biased;
         Some(()) = shutdown => {
@@ -81,6 +88,7 @@ pub(super) async fn follow(
     };
     output.end_progress();
 
+    // Print the summary, and say how the job can be continued.
     let status = job.status();
     let summary = &status.summary;
     let is_printed_as_json = output.json && ran.is_ok();
@@ -97,6 +105,8 @@ pub(super) async fn follow(
         let effect = effect_of_resuming(summary.is_array, has_checkpoint, job.checkpoint_of(0).as_deref());
         output.note(&format!("`iono jobs resume {}` {effect}", summary.job));
     }
+
+    // Choose the exit status.
     ran?;
     match interruption.get() {
         Some(Interruption::Signal) => {

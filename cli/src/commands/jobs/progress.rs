@@ -29,8 +29,10 @@ pub(super) struct JobProgress {
     is_hidden: Arc<AtomicBool>,
     /// Whether the user knows that the job deposits what its leases need.
     has_told_of_deposit: Arc<AtomicBool>,
+    /// Whether the user knows that the job's orders leave some providers out.
     has_told_of_left_out: Arc<AtomicBool>,
-    /// Tenths of an array's tasks whose end a log has been told of.
+    /// How many tenths of an array's tasks had ended at the last line of progress. It is used only if stderr is no
+    /// terminal.
     logged_tenths: Arc<AtomicUsize>,
     /// The ranks and streams whose last output did not end with a line break.
     unfinished_lines: Arc<Mutex<BTreeSet<(u32, Stream)>>>,
@@ -85,7 +87,8 @@ impl JobProgress {
         RunOptions { mode, observer: Box::new(self), terminal, budget, buckets: None }
     }
 
-    /// Ends the spinner for good.
+    /// Ends the spinner for good, since the job's command writes to the terminal. Returns the output for further
+    /// messages.
     pub(super) fn hide(&self) -> Output {
         self.is_hidden.store(true, Relaxed);
         self.output.end_progress();

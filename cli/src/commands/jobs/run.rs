@@ -1,4 +1,5 @@
-//! `iono run`: makes a job or a service of the options, and runs it.
+//! `iono run`: turns the options into a job, and runs it. Some templates, such as a notebook, give a "service" instead:
+//! one lease that runs until its paid time ends. It has no controller, and nothing to do with `iono service`.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -18,7 +19,8 @@ use crate::commands::{deploy, lease_name, shell};
 use crate::context::Context;
 use crate::output::{Report, format_pairs};
 
-/// The default period of --renew. Each period pays the provider's gas once, so a short one is dear.
+/// The time that each renewal of `--renew` adds by default. Each renewal pays the provider's gas once, so short periods
+/// are expensive.
 const RENEWAL_PERIOD_SECONDS: u32 = iono_time::DAY as u32;
 
 pub(crate) async fn run(context: &Context, args: Run) -> Result<Report> {
@@ -78,6 +80,7 @@ async fn run_job(context: &Context, mut spec: JobSpec, args: &Run) -> Result<Rep
 }
 
 async fn run_service(context: &Context, mut service: Service, args: &Run) -> Result<Report> {
+    // Refuse the options that only jobs have.
     let has_files = !args.inputs.is_empty() || args.out.is_some() || !args.publish.is_empty();
     if has_files || args.size.nodes.is_some() || args.size.spread || args.timeout.is_some() {
         return Err(Error::new(
@@ -101,6 +104,8 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
         return Err(Error::new(ErrorKind::Usage, "--renew is for jobs, and this is a service")
             .hint("`iono service up NAME --template …` keeps a service running"));
     }
+
+    // Let the other options replace what the template says.
     if let Some(image) = &args.image {
         service.image.clone_from(image);
     }
@@ -125,6 +130,8 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
         Box::pin(choice.apply_to_service(&with_terms(client, args), &mut service)).await?;
         announce_machine(context, &choice, &least, &service.size);
     }
+
+    // Rent the lease, and report how to reach it and how to end it.
     let started = async {
         let started = service.start(&with_terms(client, args)).await?;
         if let Some(warning) = warning_of_secret(started.url.as_deref(), started.secret.is_some()) {
@@ -148,7 +155,7 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
     deploy::unless_interrupted(context, client, started).await
 }
 
-/// The client that orders by those options which [`Terms`] does not hold.
+/// The client with which to order. `--attested` is a setting of the client, since [`Terms`] has no field for it.
 fn with_terms(client: &Client, args: &Run) -> Client {
     if args.terms.attested { client.attested_only() } else { client.clone() }
 }
@@ -234,6 +241,7 @@ fn gpu_choice(args: &Run) -> Option<GpuChoice> {
     let mut choice = GpuChoice::default();
     choice.models.clone_from(&given.gpu);
     choice.min_memory_gib = given.gpu_memory;
+    // The resources that the user has not set may grow with the card.
     choice.sizes_cpus = given.cpus.is_none();
     choice.sizes_memory = given.memory.is_none();
     choice.sizes_disk = given.disk.is_none();
@@ -242,6 +250,7 @@ fn gpu_choice(args: &Run) -> Option<GpuChoice> {
     Some(choice)
 }
 
+/// Prints the machine that was chosen for a GPU. `least` is the size that was asked for, before it grew with the card.
 fn announce_machine(context: &Context, choice: &GpuChoice, least: &Size, chosen: &Size) {
     context.output.note(&describe_machine(chosen));
     if let Some(warning) = choice.warning_of_size(&least.memory, chosen) {

@@ -1,4 +1,8 @@
 //! Jobs as text.
+//!
+//! A job's leases can be found from another computer with the same key, where it is "from elsewhere". An array that is
+//! resumed there is "taken over". `JobStatus::ended` is set if a job's command has ended while no process followed it,
+//! so that its outputs were not fetched.
 
 use iono_jobs::{JobState, JobStatus};
 
@@ -139,6 +143,7 @@ fn pairs(status: &JobStatus) -> Vec<(&'static str, String)> {
     pairs
 }
 
+/// The subcommand of `iono jobs` that the user should run next, if there is one.
 fn next_command(status: &JobStatus) -> Option<&'static str> {
     if status.has_not_started() {
         // Another computer may still be sending the inputs.

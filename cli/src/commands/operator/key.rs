@@ -26,7 +26,8 @@ struct KeyCreated<'a> {
 
 pub(super) async fn create(context: &Context, out: &Path) -> Result<Report> {
     let file = passphrase_path(out);
-    // Checked before a passphrase is created, which would otherwise be beside another key.
+    // This comes before the passphrase is created. Otherwise a new passphrase file could end up beside an existing key
+    // that it does not open.
     if out.exists() || file == out {
         let what = if out.exists() { "is there already" } else { "is where its passphrase would go" };
         return Err(Error::new(

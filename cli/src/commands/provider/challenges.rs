@@ -1,4 +1,6 @@
 //! The part of `iono provider show` about challenges: whether the provider is verified, and its latest results (SP-42).
+//!
+//! A challenge is a puzzle with which Slark nodes check that a provider has the hardware that it has registered.
 
 use iono_client::time::format_span;
 use iono_operators::challenges::{Challenge, Outcome, ProviderChallenges};

@@ -1,4 +1,6 @@
 //! `iono service scale`, `iono service ack` and `iono service api-key`, which change a service's description.
+//!
+//! The description is the file in which the owner states what the controller is to run.
 
 use iono_client::Result;
 use iono_controller::Description;

@@ -1,4 +1,4 @@
-//! `iono service move`.
+//! `iono service move`: moves a service to the successor, which is the market that follows this one.
 
 use iono_client::Result;
 use iono_controller::Network;

@@ -91,6 +91,7 @@ fn replicas(args: &Replicas) -> ReplicaOptions {
     }
 }
 
+/// `is_mere_signer` says that the command runs with a spending key from the environment, and not with the owner's key.
 fn money(args: &Money, is_mere_signer: bool) -> MoneyOptions {
     MoneyOptions {
         wallet: args.wallet,
@@ -112,6 +113,7 @@ fn gas(args: &Money) -> GasChoice {
     }
 }
 
+/// The settings of the gateway. `starts_here` is false with `--no-start`, where somebody else starts the controller.
 fn listener(args: &Gateway, starts_here: bool) -> Result<ListenerOptions> {
     // The controller has another working directory.
     let absolute =

@@ -16,7 +16,7 @@ pub(super) async fn run(context: &Context, args: &Up) -> Result<Report> {
     // A wrong name is reported without a chain.
     context.folder_of(&args.name)?;
     let request = request::from_arguments(context, args).await?;
-    // Ctrl-C could not end the question for a passphrase once signals are caught.
+    // This decrypts the key. A missing or wrong passphrase fails here, before anything is paid.
     context.signer().await?;
     let options = options(args);
     let installed = tokio::select! {
@@ -53,6 +53,7 @@ fn options(args: &Up) -> UpOptions<'static> {
             token: args.money.token.clone(),
             ..InitOptions::default()
         },
+        // The user's own command line is approval enough of what the service can spend.
         approve: &|_| Ok(()),
     }
 }

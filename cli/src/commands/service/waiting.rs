@@ -71,7 +71,8 @@ impl Progress {
                 output.warn(&format!("lease {}: {problem}", replica.lease));
             }
         }
-        // A state that needs the owner ends the command, and is its error.
+        // Only trouble that the controller may mend is a warning. A state that needs the owner ends the wait, and is
+        // printed as the command's error.
         let is_passing_trouble = status.state.needs_attention() && !status.state.needs_owner();
         if is_passing_trouble && self.trouble.as_ref() != Some(&status.message) {
             output.warn(&status.message);

@@ -1,4 +1,7 @@
 //! `iono slark status`: operators of Slark nodes, and how often they agreed with the majority (SP-42).
+//!
+//! A seat is one vote about one provider in one slot, which is the 24th part of an era. Seats are drawn among the
+//! operators. An operator's weight comes from the licenses that it uses.
 
 use iono_client::Result;
 use iono_client::licenses::format_ranges;
@@ -80,6 +83,7 @@ fn format_agreement(agreeing: u64, seats: u64) -> String {
 }
 
 fn describe_response(response: ResponseTime) -> String {
+    // The bounds are those of the license tiers 1 to 6, each stricter than the one before.
     let best_tier = LICENSE_RESPONSE_MS.iter().take_while(|bound| response.millis < **bound).count();
     let verdict = match best_tier {
         0 => "too slow for any tier".to_owned(),

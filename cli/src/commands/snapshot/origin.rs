@@ -1,4 +1,7 @@
 //! `iono deploy --from`, and its continuation by `--resume`.
+//!
+//! The origin is the snapshot from which a new lease gets its volumes. The manifest names it as `NAME/NUMBER@VAULT`.
+//! The lease then waits, and is billed, until the client has sent that snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,6 +19,7 @@ use crate::commands::storage::open_named;
 use crate::context::Context;
 use crate::output::Output;
 
+/// Fills the volumes of new leases from snapshots in the user's vaults.
 struct FromVaults {
     client: Client,
     output: Output,
@@ -23,7 +27,8 @@ struct FromVaults {
     vaults: BTreeMap<String, Result<Arc<Vault>>>,
 }
 
-/// A client that restores the leases of this command.
+/// Returns a client that sends each new lease the snapshot that its manifest names. This opens the vault of `--from`,
+/// or with `--resume` the vaults that the unfinished deployments name.
 pub(crate) async fn restoring(context: &Context, client: &Client, args: &Deploy) -> Result<Client> {
     let mut names = BTreeSet::new();
     if args.origin.from.is_some() {
@@ -47,7 +52,8 @@ pub(crate) async fn restoring(context: &Context, client: &Client, args: &Deploy)
     })))
 }
 
-/// Names the snapshot of `--from` in the manifest.
+/// Names the snapshot of `--from` in the manifest. Without `--from`, a manifest that names one by itself is refused,
+/// since a stranger's file must not choose which of the user's data its image gets.
 pub(crate) async fn apply(context: &Context, args: &args::Origin, manifest: Manifest) -> Result<Manifest> {
     let Some(snapshot) = args.from.clone() else {
         Origin::require_none_in(&manifest)?;

@@ -75,7 +75,7 @@ impl Change {
         }
         Ok(Self {
             limits: Some(limits).filter(|limits| *limits != former.limits),
-            // Naming the signer again would only end the renewals.
+            // Setting a signer ends the renewals of the key's leases, so the present signer is not set again.
             signer: signer.filter(|signer| former.signer != Some(signer.address())),
         })
     }
@@ -119,6 +119,7 @@ async fn require_free_name(client: &Client, name: &str) -> Result<()> {
     Err(Error::new(ErrorKind::Usage, format!("you have {kind} named {name} already")).hint(hint))
 }
 
+/// The money for gas that `--ether` or `--gas-tokens` names; `None` without either.
 async fn named_gas(client: &Client, gas: &Gas) -> Result<Option<GasMoney>> {
     match &gas.gas_tokens {
         Some(text) => GasMoney::parse_tokens(client.chain(), text).await.map(Some),
@@ -135,7 +136,7 @@ fn parse_limit(token: &Token, text: &str) -> Result<U256> {
     Ok(daily)
 }
 
-/// The limits with those that the user has named.
+/// Returns `limits` with the highest price and the expiry that the user has named, if any.
 async fn with_bounds(client: &Client, mut limits: Limits, bounds: &Bounds) -> Result<Limits> {
     limits.max_rate = bounds.max_rate.or(limits.max_rate);
     if let Some(seconds) = bounds.expires_in {

@@ -38,12 +38,15 @@ pub(super) async fn run(context: &Context, args: &Revoke) -> Result<Report> {
         context.output.note(&format!("the signer of {name} has no rights any more"));
     }
     let endings = if args.close { key.close_all().await? } else { Vec::new() };
+
+    // Take back the free balance, the SPON that the market has paid for failures of providers, and the signer's gas.
     let free = key.info().await?.free;
     if !free.is_zero() {
         key.withdraw(free).await?;
     }
     let compensation = key.collect_compensation().await?;
     let gas = signer::retire(context, &key).await;
+
     let open = key.open_orders().await?;
     if !open.is_empty() && !args.close {
         let numbers: Vec<String> = open.iter().map(u64::to_string).collect();

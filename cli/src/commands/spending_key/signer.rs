@@ -1,4 +1,8 @@
 //! The signer of a spending key: its secret on this machine, and its money for gas.
+//!
+//! A former signer is one that was replaced or revoked. It may still hold money for gas, so its secret is kept until
+//! that money is back. A batch is a file of transactions that `--unsigned-for` writes for an owner who signs elsewhere,
+//! such as a Safe. It may be sent much later, or never.
 
 use std::path::{Path, PathBuf};
 
@@ -12,6 +16,7 @@ use crate::keys::{self, SPENDING_KEY_FILE_VARIABLE, SPENDING_KEY_VARIABLE};
 
 /// The account that is to become a key's signer.
 pub(super) enum NewSigner {
+    /// An account whose secret was made on this machine.
     Made(Box<PrivateKeySigner>),
     /// An existing account, whose secret somebody else has.
     Named(Address),
@@ -46,8 +51,8 @@ impl NewSigner {
         keys::save_credential(&context.home, key, &key.credential(*signer.clone())).map(Some)
     }
 
-    /// Takes the secret that an earlier command has saved for a batch. That batch may still be sent, so its signer must not
-    /// be replaced.
+    /// Replaces a newly made secret by `saved`, which an earlier command has written for a batch. That batch names the
+    /// saved signer and may still be sent, so its secret must not be overwritten.
     pub(super) fn or_saved(self, saved: Option<Credential>) -> Self {
         match saved {
             Some(saved) if matches!(self, Self::Made(_)) => Self::Made(Box::new(saved.signer().clone())),
@@ -62,6 +67,7 @@ impl NewSigner {
         key: &SpendingKey,
     ) -> Result<Option<PathBuf>> {
         let client = context.client().await?;
+        // A new signer ends the renewals of the key's leases, so they are read first to warn of each.
         let renewing = client.renewals(&key.open_orders().await?).await?;
         key.set_signer(self.address()).await?;
         for lease in renewing.keys() {
@@ -69,6 +75,8 @@ impl NewSigner {
                 "lease {lease} no longer renews; `iono extend {lease} --renew` lets it again"
             ));
         }
+
+        // Take the former signer's gas back, and only then save and fund the new signer.
         retire(context, key).await;
         set_former_secret_aside(context, key)?;
         let file = self.save(context, key)?;
@@ -79,7 +87,8 @@ impl NewSigner {
     }
 }
 
-/// Makes room for the secret of a new signer. The former one may still have money, or rights.
+/// Renames the file of the present secret, to make room for that of a new signer. It is not deleted, since its signer
+/// may still have money, or keep its rights until a batch is sent.
 pub(super) fn set_former_secret_aside(context: &Context, key: &SpendingKey) -> Result<()> {
     if context.home.spending_key_file(key).exists() {
         let aside = keys::set_credential_aside(&context.home, key)?;
@@ -92,7 +101,8 @@ pub(super) fn set_former_secret_aside(context: &Context, key: &SpendingKey) -> R
 /// they have lost their rights all the same.
 pub(super) async fn retire(context: &Context, key: &SpendingKey) -> GasMoney {
     let mut returned = GasMoney::default();
-    // `--unsigned-for` is a dry run only of the owner. A signer's secret is here, so it sends by itself.
+    // `--unsigned-for` sets `dry_run` too, but only because the owner's key is absent. A former signer's secret is on
+    // this machine, so that signer does send its money back.
     if context.global.dry_run && context.global.unsigned_for.is_none() {
         return returned;
     }

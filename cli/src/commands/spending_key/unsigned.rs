@@ -1,4 +1,7 @@
 //! `iono spending-key` for an owner who signs elsewhere, such as a Safe. Each command writes one batch.
+//!
+//! A batch is a file of transactions for that owner to sign and send later. A new signer's secret is saved at once, so
+//! repeating a command before its batch is sent has to use the same secret.
 
 use std::path::PathBuf;
 
@@ -70,7 +73,10 @@ pub(super) async fn set(context: &Context, args: &Set) -> Result<Report> {
     if let Some(limits) = change.limits {
         batch.set_limits(limits);
     }
+
     let Some(signer) = change.signer else { return write(context, &key, batch, None) };
+
+    // A saved signer that the key has never had is waiting for an earlier batch, and is used again.
     let named = key.past_delegates().await?;
     let saved = keys::saved_credential(&context.home, &key)?;
     let waiting = saved.filter(|saved| !named.contains(&saved.signer().address()));
@@ -78,6 +84,8 @@ pub(super) async fn set(context: &Context, args: &Set) -> Result<Report> {
     let gas = signer.usual_gas(client, &client.gas_funder().await?).await?;
     batch.set_signer(signer.address());
     batch.give_gas(signer.address(), &gas);
+
+    // Any other saved secret is moved aside, since saving the new one would overwrite it.
     if waiting.is_none_or(|waiting| waiting.signer().address() != signer.address()) {
         signer::set_former_secret_aside(context, &key)?;
     }
@@ -112,8 +120,8 @@ pub(super) async fn revoke(context: &Context, args: &Revoke) -> Result<Report> {
     write(context, &key, batch, None)
 }
 
-/// Saves the secret of a new key's signer. The number of a new key's escrow account is certain only after its batch, so
-/// its secret is saved without it.
+/// Saves the secret of a new key's signer. A secret's line includes the number of the key's escrow account. That number
+/// is certain only after the batch is sent, so it is left out until [`confirm_secret`] adds it.
 fn save_unconfirmed(context: &Context, key: &SpendingKey, signer: &NewSigner) -> Result<Option<PathBuf>> {
     let NewSigner::Made(secret) = signer else { return Ok(None) };
     keys::save_credential(&context.home, key, &key.credential(*secret.clone()).unconfirmed()).map(Some)

@@ -125,6 +125,7 @@ pub(super) async fn report(
         None => None,
     };
     let compensation = key.compensation().await?;
+    // The renewal key is left out: it only pays for the owner's own renewing leases, and has no other signer.
     if let Some(gas) = gas.as_ref().filter(|_| summary.state == "active" && !key.is_renewal_key()) {
         for warning in shortages(client, key, &summary, gas).await? {
             context.output.warn(&warning);

@@ -1,4 +1,7 @@
 //! `iono storage credential`, and the choice between a credential and the wallet's key.
+//!
+//! A credential is one line with the keys of one vault, for a machine such as a backup server. It reads and writes that
+//! vault, but has no say over its money or settings. The "wallet" is the owner's key, which can do everything.
 
 use std::path::Path;
 
@@ -61,6 +64,7 @@ impl ChosenAccess {
         }
     }
 
+    /// Converts either access into that of a credential. For the owner's key, this looks up the vault's fund.
     pub(super) async fn resolve(self) -> Result<CredentialAccess> {
         match self {
             Self::Wallet(access) => access.resolve().await,

@@ -1,4 +1,5 @@
-//! `iono storage key`.
+//! `iono storage key`: S3 keys that are limited to one bucket or folder of a vault, and to reading, writing or
+//! appending.
 
 use std::sync::Arc;
 

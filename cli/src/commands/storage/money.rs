@@ -1,4 +1,8 @@
 //! What commands say and do about a vault's money, beside their own work.
+//!
+//! A vault's fund has a daily limit on what the indexer may reserve for rent. Unless the owner has named one, the limit
+//! is automatic, and commands raise it as the vault grows. An alarm says that holders will delete the vault unless its
+//! owner acts.
 
 use std::time::Duration;
 
@@ -30,7 +34,7 @@ pub(super) fn with_true_cause(failure: Error, vault: &Vault) -> Error {
     }
 }
 
-/// Looks after the money of a vault that stays open, until its future is dropped.
+/// Fits the daily limit and shows any alarm once an hour, for a vault that stays open. It runs until it is dropped.
 pub(super) async fn watch(vault: &Vault, output: &Output) {
     let mut rounds = Periodic::starting_now(Duration::from_secs(HOUR));
     // The alarm of the first round was shown when the vault was opened.
@@ -44,12 +48,13 @@ pub(super) async fn watch(vault: &Vault, output: &Output) {
     }
 }
 
-/// Fits the limit of a fund that has got money, if that is one of the key's vaults.
+/// Fits the daily limit after `iono usage top-up`, if the fund belongs to one of the key's vaults.
 pub(crate) async fn after_top_up(context: &Context, fund: B256) {
     match open_by_fund(context, fund).await {
         Ok(vault) => {
             fit_daily_limit(&vault, &context.output).await;
-            // Any other alarm may end with the indexer's next round.
+            // Money alone does not save a vault whose fund is closed. Any other alarm may end when the indexer next
+            // pays the holders, so it is not shown.
             if let Some(alarm) = vault.alarm().filter(|alarm| alarm.is_closed) {
                 context.output.warn(&alarm.to_string());
             }
@@ -64,7 +69,8 @@ async fn open_by_fund(context: &Context, fund: B256) -> Result<Vault> {
     Vault::open(&context.vault_access(fund.to_string()).await?).await
 }
 
-/// Adds to the report of a closed fund when its data is deleted, if it is a vault's.
+/// If the fund that `iono usage close` has closed belongs to a vault, adds to the report when holders will delete the
+/// vault's data.
 pub(crate) async fn after_close(context: &Context, fund: B256, mut report: Report) -> Report {
     let alarm = async { Alarm::after_closing(&context.vault_access(fund.to_string()).await?).await };
     match alarm.await {

@@ -1,4 +1,7 @@
 //! `iono storage log`, and `ls`, `get` and `serve` with `--at`.
+//!
+//! A vault's journal is a chain of numbered commits, and `--at` reads the state after one of them. A run is one backup
+//! of a folder. It can take many commits, so a state may have only a part of it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -67,8 +70,8 @@ pub(super) async fn run(
     })
 }
 
-/// Opens a past state of a vault. A time stands for the last whole backup until then. Whoever names a commit gets
-/// exactly that.
+/// Opens a past state of a vault. If a backup that concerns `prefix` was under way at a given time, the state before
+/// that backup is opened, so that the user gets a whole one. A given commit is opened exactly.
 async fn open(output: &Output, access: &CredentialAccess, moment: Moment, prefix: &str) -> Result<PastVault> {
     let vault = match moment {
         Moment::Time(unix_time) => {
@@ -95,7 +98,7 @@ async fn open(output: &Output, access: &CredentialAccess, moment: Moment, prefix
     Ok(vault)
 }
 
-/// Names those of the runs of which a state has only a part.
+/// Warns of each backup that had not finished in the state that is read.
 pub(super) fn warn_of_unfinished(output: &Output, runs: &[Run]) {
     for run in runs.iter().filter(|run| !run.is_finished) {
         output.warn(&format!(

@@ -1,4 +1,8 @@
 //! What an owner does after a theft: `iono storage lock`, `rescue`, `dismiss` and `unlock`.
+//!
+//! A thief with a vault's credential can remove and overwrite objects. A lock shuts all credentials out and stops
+//! deletion, and a rescue copies the last good state into a new vault. A "damage" is a change that has removed or
+//! overwritten much of a vault; it is reported until the owner dismisses it.
 
 use iono_client::size::format_bytes;
 use iono_client::{ErrorKind, Result};
@@ -27,6 +31,7 @@ pub(super) async fn lock(output: &Output, vault: &Vault, access: &Access) -> Res
     Ok(Report::new(&json!({ "is_locked": true, "gaps": gaps }), text))
 }
 
+/// A warning for each party that may go on deleting in spite of the lock.
 fn warnings_of(gaps: &LockGaps) -> Vec<String> {
     let from = date(gaps.deletes_from);
     let until = date(gaps.deletes_until);

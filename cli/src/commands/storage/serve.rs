@@ -1,4 +1,4 @@
-//! `iono storage serve`.
+//! `iono storage serve`: serves a vault as S3 on this machine, and with `--listen` by HTTPS to other machines.
 
 use std::io::IsTerminal as _;
 use std::net::{Ipv4Addr, SocketAddr};

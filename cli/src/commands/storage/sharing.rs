@@ -29,7 +29,8 @@ pub(super) async fn run(context: &Context, vault: String, command: SharingComman
             let vault = open(context, vault).await?;
             let shared =
                 share(context, &vault, source, LinkTerms { downloads, lifetime: expires.as_secs() }).await;
-            // This gives the holders their receipts for the objects that were read.
+            // Holders are paid for traffic only against a reader's receipts. Closing sends those for the objects that
+            // were read.
             vault.close().await;
             shared
         }

@@ -70,7 +70,8 @@ pub(super) fn report(checkup: &Checkup, health: &VaultHealth) -> Report {
     report
 }
 
-/// The copies of the slice that has the fewest.
+/// The number of copies of the slice that has the fewest. What the holders themselves have confirmed is preferred to
+/// what the indexer reports.
 fn copies(checkup: &Checkup) -> Option<String> {
     if let Some(copies) = checkup.confirmed_copies {
         let unit = if copies.needed == 1 { "replicas" } else { "shards" };

@@ -6,7 +6,8 @@ use iono_storage::{ObjectName, Vault, Versioning};
 
 use crate::output::Output;
 
-/// Merges small slices after an upload.
+/// Does a bounded share of the vault's upkeep after a write: it merges small slices, compacts half-empty ones, or works
+/// on a snapshot of the journal.
 pub(crate) async fn collect_garbage(vault: &Arc<Vault>, output: &Output) {
     if let Err(failure) = vault.tidy().await {
         output.warn(&format!(
@@ -15,7 +16,7 @@ pub(crate) async fn collect_garbage(vault: &Arc<Vault>, output: &Output) {
     }
 }
 
-/// Follows the buckets' lifecycle rules, for an owner who runs no server.
+/// Removes what has expired by the buckets' S3 lifecycle rules. An upload does this for an owner who runs no S3 server.
 pub(super) async fn expire(vault: &Arc<Vault>, output: &Output) {
     match iono_s3::expire(vault, vault.confirmed_time().await).await {
         Ok(0) => {}
@@ -29,7 +30,7 @@ pub(super) async fn expire(vault: &Arc<Vault>, output: &Output) {
     }
 }
 
-/// Says so if a removal has not ended the rent.
+/// Tells the user if the bucket of a removed object has versioning, since its earlier versions go on costing rent.
 pub(super) async fn note_kept_versions(vault: &Vault, removed: &ObjectName, output: &Output) {
     if let Some(bucket) = removed.bucket_record()
         && let Ok(Some(record)) = vault.object(&bucket).await

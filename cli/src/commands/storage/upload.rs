@@ -64,15 +64,18 @@ pub(super) async fn run(
         output.warn("--every has no effect, since only the backup of a folder has a schedule");
     }
     let progress = |done, total| show_progress(output, done, total);
-    // Afterwards, a rule could remove the objects of files that the upload has just found unchanged.
+
+    // Lifecycle rules are applied before the upload. After it, a rule could remove an old object whose file the upload
+    // has just skipped as unchanged.
     if !options.is_dry_run {
         upkeep::expire(vault, output).await;
     }
+
     let input = Input::of(from);
     let uploaded = if from == Path::new(STANDARD_STREAM) {
         put_stdin(vault, to, &options).await?
     } else if input != Input::Stream {
-        // This has a task of its own, since the upload blocks its task while it reads the folder.
+        // Signals are awaited in a task of their own, since the upload blocks its task while it reads the folder.
         let signals = tokio::spawn(two_signals(output.clone(), options.clone()));
         let abort = signals.abort_handle();
         let uploaded = tokio::select! {
@@ -85,6 +88,8 @@ pub(super) async fn run(
         // A pipe cannot be continued, so a signal may end the program at once.
         vault.upload(from, to, &options, &progress).await?
     };
+
+    // The data is stored, so a signal may cut the upkeep short.
     if !options.is_dry_run && !uploaded.is_interrupted {
         tokio::select! {
             () = keep_up(vault, output, &uploaded) => {}
