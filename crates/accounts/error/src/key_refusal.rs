@@ -18,13 +18,14 @@ pub enum KeyRefusal {
     OverLimit,
     /// The lease's rate is above the key's highest one.
     RateTooHigh,
-    /// The wallet has too little, and only its owner deposits.
+    /// The key's escrow account has too little, and only the key's owner deposits.
     NoFunds,
     /// The account is not the key's signer, or not any more.
     Revoked,
     /// The key's time has ended.
     Expired,
-    /// Another controller has the latest claim of the group.
+    /// Another controller has claimed the group of leases, such as a service's replicas. Only the latest to claim a
+    /// group may order in it.
     OtherController,
 }
 

@@ -67,6 +67,7 @@ pub struct Chain {
     /// The number and the time of the block that a [snapshot](Chain::snapshot) reads.
     fixed_head: Option<(u64, u64)>,
     cache: Option<Arc<Cache>>,
+    /// The latest measurement of the gas that filling a new storage slot takes.
     slot_measurement: Arc<Mutex<Option<SlotMeasurement>>>,
     on_progress: Arc<dyn Fn(Progress) + Send + Sync>,
 }
@@ -104,7 +105,8 @@ impl Chain {
         let check = Health::default().check("rpc");
         let rpc = Rpc::for_command(&config, book.chain_id, check)
             .or_fail(ErrorKind::Setup, "cannot connect to the chain")?;
-        // Any request tests the connection and the chain's id. The first read needs the answer to this one.
+        // Any request would test the connection and the chain's id. This one is chosen because the first read of state
+        // needs the newest block's number anyway.
         let Ok(head) = rpc.provider().get_block_number().await else {
             return Err(connection_failure(urls, &book).await);
         };
@@ -147,7 +149,7 @@ impl Chain {
         Ok(Arc::new(Self { rpc, fixed_head: Some((block, time)), ..self.clone() }))
     }
 
-    /// Keeps long reads from these RPCs in a folder.
+    /// Caches long reads in `folder`. `urls` are the RPCs in use, and each set of RPCs has files of its own.
     #[doc(hidden)]
     pub fn cache_in(&mut self, folder: PathBuf, urls: Vec<Url>) {
         self.cache = Some(Arc::new(Cache::new(folder, self.rpc.clone(), urls)));
@@ -240,6 +242,7 @@ impl Chain {
         let reads = contracts.iter().map(|(_, address)| self.rpc.get_code_at(*address).into_future());
         let codes = try_join_all(reads).await.or_fail(ErrorKind::Rpc, "cannot look for the contracts")?;
         for ((name, address), code) in contracts.iter().zip(codes) {
+            // The book reserves addresses for the stages that the market lacks, and those rightly have no code.
             if code.is_empty() && self.book.require_stage_of(*address).is_ok() {
                 let why =
                     format!("the chain has no contract at {address}, which the address book calls {name}");
@@ -277,7 +280,8 @@ impl Chain {
         Ok((number, time))
     }
 
-    /// Saves the next reads a request for the head. Returns the newest block that any node has reported.
+    /// Tells the endpoints of a head that was just read, so that the next reads need not request it. Returns the newest
+    /// block that any node has reported, which is later than `head` if the node that answered lags.
     fn record_head(&self, head: u64) -> u64 {
         self.endpoints.as_ref().map_or(head, |endpoints| endpoints.record_head(head))
     }
@@ -378,7 +382,8 @@ pub trait CallContext<T> {
     /// Converts the error, with a message that begins with `doing`, which says what failed.
     fn or_call(self, doing: &str) -> Result<T>;
 
-    /// Converts the error of a function that contracts of earlier releases lack. `feature` follows "has no".
+    /// Converts the error of a function that contracts of earlier releases lack. A revert becomes "this market has no
+    /// `feature`".
     fn or_lacking(self, feature: &str) -> Result<T>
     where
         Self: Sized,

@@ -74,6 +74,8 @@ impl BlockRanges {
     pub fn without(&self, other: &Self) -> Self {
         let mut left = Vec::new();
         for &(first, last) in &self.0 {
+            // `next` is the first block of this range that is neither kept nor removed yet. It is `None` beyond
+            // `u64::MAX`.
             let mut next = Some(first);
             let overlapping = other.0[other.0.partition_point(|taken| taken.1 < first)..].iter();
             for taken in overlapping.take_while(|taken| taken.0 <= last) {
@@ -85,7 +87,9 @@ impl BlockRanges {
         left.into()
     }
 
-    /// Removes the newest blocks that fit into a range of at most `length`, and returns that range.
+    /// Removes the newest block, and all others that lie with it within `length` consecutive blocks. Returns the range
+    /// from the oldest to the newest removed block, which may span gaps. From the blocks 1, 7 and 9, a length of 5
+    /// takes 7..=9.
     pub fn take_newest(&mut self, length: u64) -> Option<RangeInclusive<u64>> {
         let last = self.0.last()?.1;
         let (lowest, mut first) = (last.saturating_sub(length.saturating_sub(1)), last);

@@ -1,5 +1,6 @@
-//! Files with what took many requests to read. Each names a block by number and hash, and has only data up to it. If the
-//! chain no longer has that block, the file is ignored. So the folder is right after any re-org, and may be deleted.
+//! Files with what took many requests to read. Each file has an anchor, which is a block's number and hash, and has
+//! only data up to that block. If the chain no longer has the block, the file is ignored. So the folder is right after
+//! any re-org, and may be deleted.
 
 use std::fs::File;
 use std::io::{BufReader, Read as _};
@@ -20,7 +21,8 @@ const FORMAT: u32 = 1;
 /// This is no duration, because searches read the state at the anchor, and nodes keep that of 128 blocks however fast they
 /// come. A deeper re-org changes the anchor's hash, and so only costs a new read.
 const DEPTH: u64 = 64;
-/// Time for which the newest anchor is used again. With blocks of 200 ms, its state is gone after 12 seconds.
+/// Time for which the newest anchor is used again. Nodes keep an anchor's state for 64 more blocks, which with blocks
+/// of 200 ms are only 12 seconds.
 const ANCHOR_LIFETIME: Duration = Duration::from_secs(5);
 /// Largest file that is read.
 const MAX_FILE: u64 = 1 << 30;
@@ -74,6 +76,7 @@ impl Cache {
             return Some(anchor);
         }
         let anchor = self.anchor_at(self.rpc.get_block_number().await.ok()?.checked_sub(DEPTH)?).await?;
+        // Old files are deleted once, when this cache gets its first anchor.
         if self.newest.lock().replace((Instant::now(), anchor)).is_none() {
             self.delete_old_files();
         }
@@ -95,6 +98,7 @@ impl Cache {
     fn delete_old_files(&self) {
         for file in std::fs::read_dir(&self.folder).into_iter().flatten().flatten() {
             let age = file.metadata().and_then(|file| file.modified()).ok().and_then(|at| at.elapsed().ok());
+            // The name of a cache file is a hash of 64 digits and `.json`. Other files are left alone.
             let is_own = file.file_name().len() == 69 && file.path().extension() == Some("json".as_ref());
             if is_own && age > Some(MAX_AGE) {
                 let _ = std::fs::remove_file(file.path());
@@ -113,7 +117,8 @@ impl Interval {
         Self(Instant::now() + Self::LENGTH)
     }
 
-    /// Runs `work` if it is due. It gets a tenth of the time at most, however large the file grows.
+    /// Runs `work` if it is due. The next run is due after a second, or after ten times as long as this one took. So
+    /// saving takes at most a tenth of the time, however large the file grows.
     pub(super) fn run_if_due(&mut self, work: impl FnOnce()) {
         let now = Instant::now();
         if now >= self.0 {

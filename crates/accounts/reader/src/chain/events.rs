@@ -1,4 +1,8 @@
 //! Reads events: from the blocks that contracts list for them, or from a range of blocks.
+//!
+//! Searching the whole chain for logs takes many requests. So contracts keep lists of the blocks in which they have
+//! emitted certain events (`IEventBlocks`). Each list has a subject, a number such as an era. Contracts of earlier
+//! releases have no lists, and are searched in full.
 
 use std::ops::RangeInclusive;
 
@@ -12,10 +16,11 @@ use super::{BlockRanges, CallContext as _, Chain, History, Limit, LogQuery};
 
 /// Largest number of blocks in which an order takes bids. The contracts count this limit in blocks on every chain.
 const MAX_BID_BLOCKS: u64 = 64;
-/// Blocks that a search for the first event reads at first, as many as a free plan gives at once. Each further read has four
-/// times as many.
+/// Number of blocks that [`Chain::first_event`] reads at first, as many as a free RPC plan gives at once. Each further
+/// read has four times as many.
 const FIRST_SEARCH: u64 = 10;
-/// Ranges of logs that [`Chain::events_if_affordable`] may take. They cost a twenty-fifth of a free plan's month.
+/// Largest number of requests for logs that [`Chain::events_if_affordable`] may make. They cost a twenty-fifth of what
+/// a free RPC plan allows in a month.
 const MAX_AFFORDABLE_RANGES: u64 = 20_000;
 
 /// The filter for events `E` of a contract with up to three indexed values.
@@ -27,7 +32,8 @@ pub fn filter<E: SolEvent>(contract: Address, topics: [Option<B256>; 3]) -> Filt
     filter
 }
 
-/// The blocks of which one has an order's creation.
+/// The blocks in one of which an order was created. The order only stores the block at which its bidding closes, and
+/// bidding lasts at most 64 blocks.
 pub fn creation_blocks(order: &OrderWords) -> RangeInclusive<u64> {
     order.close_block.saturating_sub(MAX_BID_BLOCKS)..=order.close_block.saturating_sub(1)
 }
@@ -56,8 +62,8 @@ impl Chain {
         self.history(&LogQuery::new(filter::<E>(contract, topics), blocks)).await?.events()
     }
 
-    /// [`Chain::events`] for reads that nobody has asked for one by one. It fails early on an RPC whose ranges are so short
-    /// that the read would take hours.
+    /// [`Chain::events`] for reads that a program makes by itself, such as for a page of the portal. It fails early on
+    /// an RPC that gives so few blocks of logs at once that the read would take hours.
     pub async fn events_if_affordable<E: SolEvent>(
         &self,
         contract: Address,
@@ -85,6 +91,7 @@ impl Chain {
         topics: [Option<B256>; 3],
     ) -> Result<Vec<(E, Log)>> {
         let mut from = self.book.start_block;
+        // For these two contracts, the first indexed value is taken as an order's number, which is also its lease's.
         if let Some(order) =
             topics[0].filter(|_| [self.book.order_book, self.book.lease_book].contains(&contract))
         {
@@ -101,8 +108,9 @@ impl Chain {
         Ok(self.history(&query).await?.logs)
     }
 
-    /// The first matching event from block `from` on, which is known not to be later than `latest_time` in unix seconds.
-    /// It takes few requests if these are close, however many blocks have come since.
+    /// The first matching event from block `from` on. The caller knows that the event is not later than `latest_time`,
+    /// in unix seconds, so the search ends there. It takes few requests if that time is soon after `from`, however many
+    /// blocks have come since.
     #[doc(hidden)]
     pub async fn first_event<E: SolEvent>(
         &self,

@@ -7,7 +7,8 @@ use iono_error::{ErrorContext as _, ErrorKind, Result};
 
 use super::Chain;
 
-/// Only an upgrade of the chain changes the gas of a slot, but a controller runs for months.
+/// How long a measurement of the gas for a new storage slot is used. Only an upgrade of the chain changes that gas, but
+/// a service's controller runs for months and has to notice one.
 const MEASUREMENT_LIFE: Duration = Duration::from_secs(iono_time::HOUR);
 
 #[derive(Clone, Copy)]

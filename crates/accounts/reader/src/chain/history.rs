@@ -1,5 +1,8 @@
 //! Reads the logs of a set of blocks, the newest first. A read of many requests reports its progress, and is cached as
 //! it goes, so that the next one continues it.
+//!
+//! A "range" is the consecutive blocks that one `eth_getLogs` asks for. Endpoints limit its length, and the reader
+//! finds that limit by trying. So the number of ranges is the number of successful requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -77,20 +80,24 @@ impl ReadLogs {
 struct Reading<'a> {
     chain: &'a Chain,
     query: &'a LogQuery,
+    /// The cache's file for this query; `None` if nothing is cached.
     file: Option<PathBuf>,
+    /// The newest block whose logs may be saved. It is set once the read has proved long enough to cache.
     anchor: Option<Anchor>,
     read: ReadLogs,
 }
 
 impl Chain {
+    /// Reads the logs of a query. Blocks that the cache has for the same filter are not requested again.
     #[doc(hidden)]
     pub async fn history(&self, query: &LogQuery) -> Result<History> {
         let file = self.cache.as_ref().map(|cache| cache.file(&key(&query.filter)));
         self.history_cached_in(query, file).await
     }
 
-    /// [`Chain::history`] that is cached under `name`, so that the filter may get more topics without a new read. These
-    /// must have no logs in blocks that were read before, as is so for a new lease.
+    /// [`Chain::history`] that is cached under `name` instead of under its filter, so that the filter can get more
+    /// topics without a new read. An added topic must have no logs in the blocks that were read before, which holds for
+    /// the number of a new lease.
     #[doc(hidden)]
     pub async fn growing_history(&self, query: &LogQuery, name: String) -> Result<History> {
         let file = self.cache.as_ref().map(|cache| cache.file(&name));
@@ -108,8 +115,12 @@ impl Chain {
             reading.read = cache.load(&file).await.unwrap_or_default();
             reading.file = Some(file);
         }
+
+        // What was read is saved even if the read has failed, so that the next one continues it.
         let is_complete = reading.run().await;
         reading.save();
+
+        // Put the logs into the chain's order, each once.
         let logs = reading.read.logs.into_iter().filter(|log| is_within(log, &span));
         let logs: BTreeMap<_, _> = logs.map(|log| ((log.block_number, log.log_index), log)).collect();
         Ok(History { logs: logs.into_values().collect(), is_complete: is_complete? })
@@ -128,6 +139,7 @@ impl Reading<'_> {
     /// Returns whether all blocks were read.
     async fn run(&mut self) -> Result<bool> {
         let (reader, total) = (&self.chain.logs, self.query.blocks.count());
+        // `accepted` counts the ranges that the endpoint has answered.
         let (mut accepted, mut interval, mut is_first) = (0, Interval::start(), true);
         loop {
             let mut missing = self.query.blocks.without(&self.read.blocks);
@@ -140,6 +152,8 @@ impl Reading<'_> {
                 }
                 _ => {}
             }
+
+            // The read is long enough to cache. Without an anchor, nothing of it can be saved.
             if accepted >= UNCACHED_RANGES
                 && self.anchor.is_none()
                 && let Some(cache) = self.chain.cache.as_ref().filter(|_| self.file.is_some())
@@ -147,6 +161,8 @@ impl Reading<'_> {
                 self.anchor = cache.anchor().await;
                 self.file.take_if(|_| self.anchor.is_none());
             }
+
+            // Save and report from time to time. A read with a limit may soon give up, so it is silent at first.
             interval.run_if_due(|| {
                 self.save();
                 if self.query.limit == Limit::None || accepted > SERIAL_RANGES {
@@ -154,6 +170,9 @@ impl Reading<'_> {
                     (self.chain.on_progress)(Progress { done: total - left, total: Some(total), is_first });
                 }
             });
+
+            // Request the newest missing ranges. One that is refused as too long stays missing, and is cut shorter
+            // next.
             let count = if accepted < SERIAL_RANGES { 1 } else { CONCURRENT_RANGES };
             let ranges: Vec<_> = (0..count).map_while(|_| missing.take_newest(reader.next_range())).collect();
             let answers = join_all(ranges.iter().map(|range| request(self.chain, self.query, range))).await;
@@ -167,7 +186,8 @@ impl Reading<'_> {
         }
     }
 
-    /// Blocks before the query's are left out, so that the file of a moving window does not grow.
+    /// Caches what was read up to the anchor. Blocks before the query's first are left out, so that the file of a query
+    /// for the latest blocks does not grow for ever.
     fn save(&self) {
         if let (Some(file), Some(anchor), Some(span)) = (&self.file, self.anchor, self.query.blocks.span()) {
             Cache::save(file, anchor, &self.read.within(&(*span.start()..=anchor.block)));
@@ -175,7 +195,8 @@ impl Reading<'_> {
     }
 }
 
-/// `None` if the endpoint refuses that many blocks.
+/// Requests the logs of one range; `None` if the endpoint refuses that many blocks. If each block of the query is known
+/// to have a log, an answer that lacks one may come from a node that lags, and is requested again.
 async fn request(chain: &Chain, query: &LogQuery, range: &RangeInclusive<u64>) -> Result<Option<Vec<Log>>> {
     let mut retries = RETRIES.0;
     loop {
@@ -204,7 +225,7 @@ fn is_within(log: &Log, range: &RangeInclusive<u64>) -> bool {
     log.block_number.is_some_and(|block| range.contains(&block))
 }
 
-/// A filter's sets in a fixed order.
+/// The cache's key for a filter: its addresses and topics, sorted so that equal filters have equal keys.
 fn key(filter: &Filter) -> impl Serialize {
     let topics = filter.topics.each_ref().map(|set| set.iter().collect::<BTreeSet<_>>());
     (filter.address.iter().collect::<BTreeSet<_>>(), topics)

@@ -1,5 +1,8 @@
 //! What a receipt tells of an account's gas, and of what it was for. The account has either sent the transaction itself, or
 //! has a user operation in it.
+//!
+//! A user operation (ERC-4337) is how a key without ether sends. A bundler puts the operations of many accounts into
+//! one transaction to the contract EntryPoint, and a paymaster can pay their gas.
 
 #[cfg(test)]
 mod tests;
@@ -85,6 +88,7 @@ impl AnyReceipt {
     /// The transaction, as its sender has paid for it.
     pub(super) fn transaction(&self, sender: Address) -> PaidTransaction {
         let execution_wei = self.gas_used.saturating_mul(self.effective_gas_price);
+        // A transaction to another account that succeeds without a log is taken for a transfer of ether.
         let is_of_ether = self.logs.is_empty() && self.status != Some(U64::ZERO) && self.to != Some(sender);
         PaidTransaction {
             block: self.block_number.to(),
@@ -106,6 +110,7 @@ impl AnyReceipt {
         operations.retain(|operation| operation.outcome.sender == account);
         let paid = |operation: &BundledOperation<'_>| {
             let paymaster = operation.outcome.paymaster;
+            // Logs about paying for the gas say nothing of the operation's purpose.
             let is_of_call = |mention: &Mention| {
                 ![ENTRY_POINT, paymaster].contains(&mention.contract) && mention.id != paymaster.into_word()
             };

@@ -3,8 +3,9 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-/// The units that an idle program may use. This is 13 million a month, and Alchemy's free plan has 30 million. The rest
-/// of one half is for the requests that a connection adds by itself: retries, and those for the newest block's number.
+/// The units that an idle program may use. This is 13 million a month, so that the program stays within half of the 30
+/// million of Alchemy's free plan. The other 2 million of that half are for the requests that a connection adds by
+/// itself: retries, and those for the newest block's number.
 const IDLE_UNITS_PER_SECOND: u64 = 5;
 
 tokio::task_local! {

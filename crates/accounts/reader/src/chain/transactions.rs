@@ -1,6 +1,14 @@
 //! Finds an account's transactions with their gas. No RPC lists them, and those that reverted have no logs. But nonces
 //! count them, so it is known which are missing, and the account's nonce at earlier blocks leads to each. User
 //! operations are found in the same way, by their nonces at the EntryPoint.
+//!
+//! The search begins with the cache and with the hashes that this machine has noted. For each run of nonces that is
+//! still unknown, it bisects the blocks by the account's nonce until one block is left, and reads that block. Bisecting
+//! needs old state, which many RPCs have pruned; what cannot be found is counted as missing.
+//!
+//! A user operation (ERC-4337) is how a key without ether sends, inside a bundler's transaction. For that, the key
+//! first delegates its account to a contract by an authorisation of EIP-7702. An authorisation uses up one of the
+//! account's ordinary nonces, without a transaction of its own.
 
 #[cfg(test)]
 mod tests;
@@ -38,7 +46,7 @@ pub struct SentHash {
 pub struct SentNotes {
     /// The transactions that the account has sent itself.
     pub transactions: Vec<SentHash>,
-    /// Each has its nonce at the EntryPoint, and the hash of its bundle.
+    /// The account's user operations. Each has its nonce at the EntryPoint, and the hash of the bundler's transaction.
     pub operations: Vec<SentHash>,
 }
 
@@ -48,7 +56,7 @@ pub struct Transactions {
     pub found: Vec<PaidTransaction>,
     /// The number of others that may be in these blocks, and that the RPC could not find.
     pub missing: u64,
-    /// The number of missing transactions that may have cost gas, which sponsored operations have not.
+    /// How many of the missing ones may have cost the account gas. Operations that a sponsor has paid cost it none.
     pub missing_with_gas: u64,
 }
 
@@ -97,7 +105,8 @@ impl Unknown {
         runs
     }
 
-    /// The block at which to ask for the nonce next; `None` when one block is left.
+    /// The block at which to ask for the nonce next; `None` when one block is left. A run that begins before the wanted
+    /// blocks is first cut there, so that its older part can be dropped without a search.
     fn middle(&self, first_wanted_block: u64) -> Option<u64> {
         let first = *self.blocks.start();
         let last = *self.blocks.end();
@@ -116,11 +125,13 @@ impl Unknown {
     }
 }
 
+/// The result of one step of the bisection: smaller runs, or the transactions of the one block that was left.
 enum Narrowed {
     Parts(Vec<Unknown>),
     Found(ByNonce),
 }
 
+/// The search for one sequence of an account's nonces, from `first_block` on.
 struct Search<'a> {
     chain: &'a Chain,
     account: Address,
@@ -196,7 +207,8 @@ impl<'a> Search<'a> {
         let unknown = match self.sequence {
             Sequence::Transactions => Unknown::beside(&accounted_for(&self.known, operations), count, head),
             Sequence::Operations => {
-                // The first one has the authorisation that delegates the account, however old it is.
+                // The account's first operation carries the authorisation that delegates the account. It is read
+                // however old it is, since the search for transactions has to know which nonce that has used.
                 self.add_sent(sent.get(..1).unwrap_or_default()).await?;
                 Unknown::beside(&self.known, count, head)
             }
@@ -226,7 +238,8 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Searches the newest first, and ends where the RPC has no state. Returns the number of nonces that are left.
+    /// Bisects the runs of unknown nonces, the newest first. It stops at the first failure, as where the RPC has pruned
+    /// its state. Returns the number of nonces that are still unknown.
     async fn add_unknown(&mut self, mut unknown: Vec<Unknown>) -> u64 {
         let mut interval = Interval::start();
         let mut has_failed = false;
@@ -268,7 +281,8 @@ impl<'a> Search<'a> {
         Ok(Narrowed::Found(found))
     }
 
-    /// There may be none: a contract uses nonces without a transaction, and so does an authorisation of EIP-7702.
+    /// The account's transactions in a block in which its nonce has grown. There may be none: a contract uses nonces
+    /// without a transaction, and so does an authorisation of EIP-7702.
     async fn transactions_in(&self, number: u64) -> Result<Vec<SentHash>> {
         let answer =
             self.chain.rpc.raw_request("eth_getBlockByNumber".into(), (U64::from(number), true)).await;
@@ -308,7 +322,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// `None` if the RPC has no receipt.
+    /// What the account has paid for one transaction or operation; `None` if the RPC has no receipt.
     async fn read(&self, sent: SentHash) -> Result<Option<PaidTransaction>> {
         let Some(receipt) = self.chain.receipt(sent.hash).await? else { return Ok(None) };
         let paid = match self.sequence {
