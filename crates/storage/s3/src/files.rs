@@ -1,4 +1,5 @@
-//! The file API, which finds objects by their hashes. No bucket can be named `v1`.
+//! The file API, which lists a vault's objects and serves them by their hashes. It shares the S3 server's local
+//! listener. Its paths begin with `/v1`, which S3 does not need, since no bucket can be named `v1`.
 
 use std::sync::Arc;
 

@@ -18,7 +18,7 @@ use crate::names::bucket_record;
 use crate::versions::Target;
 use crate::{HandlerResult, lifecycle, ranges, records, tags};
 
-/// What GET and HEAD ask for. The library has a type of its own for each.
+/// What GET and HEAD ask for. The S3 library `s3s` has a separate input type for each of the two.
 struct Read {
     target: Target,
     conditions: ReadConditions,
@@ -118,7 +118,7 @@ async fn describe(vault: &Vault, read: Read) -> S3Result<Description> {
     if read.wants_checksums && partial.is_none() {
         headers.extend(headers::of_checksums(&object));
     }
-    // Only the ETag of an upload in parts has a hyphen, before their number.
+    // Only an object that was uploaded in parts has a hyphen in its ETag, followed by the number of parts.
     let shows_parts = read.part_number.is_some() && object.etag.contains('-');
     Ok(Description {
         content_range: partial

@@ -1,9 +1,10 @@
-//! Takes the `x-amz-` parameters of a presigned URL as headers, as S3 does and the library does not.
+//! Takes the `x-amz-` parameters of a presigned URL as headers, as S3 does and the library `s3s` does not.
 //!
 //! Presigners hoist these headers into the query, so that whoever has the URL need not send them. AWS's SDK for JavaScript
 //! does that with metadata, tags, checksums and the source of a copy.
 //!
-//! Nobody can add one to a URL: a signature of version 4 covers the whole query, and one of version 2 all such headers.
+//! Nobody can add such a parameter to a URL that is signed already: a signature of version 4 covers the whole query,
+//! and one of version 2 covers all `x-amz-` headers.
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Request};
 use s3s::{S3Result, s3_error};
@@ -62,9 +63,9 @@ fn headers_in(query: &str) -> S3Result<HeaderMap> {
     Ok(headers)
 }
 
-/// Drops a checksum that an SDK has computed without the body. The SDK for JavaScript computes a checksum although it
-/// does not have the body yet, and so states that of no bytes. It names the algorithm only for a checksum of its own,
-/// so one that its caller has given is still verified.
+/// Drops a checksum that an SDK has computed without the body. When the SDK for JavaScript presigns an upload, it does
+/// not have the body yet, and so states the checksum of an empty body. It sets `SDK_ALGORITHM` only if it has computed
+/// the checksum itself, so a checksum that its caller has given is still verified.
 fn remove_checksum_of_missing_body(hoisted: &mut HeaderMap) {
     if !hoisted.contains_key(checksums::SDK_ALGORITHM) {
         return;

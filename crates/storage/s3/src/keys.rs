@@ -1,4 +1,5 @@
-//! Limited keys. Each is an empty object with an internal name, so all servers of a vault know the same ones.
+//! Limited keys: S3 credentials that work only for one bucket or prefix. Each is stored in the vault as an empty object
+//! with an internal name (its record), so all servers of a vault know the same keys.
 
 use std::sync::Arc;
 
@@ -13,7 +14,8 @@ use serde::{Deserialize, Serialize};
 use crate::names::{KEYS, internal_name};
 use crate::rights::{Permission, Rights};
 
-/// An empty record of this name, followed by a key's name, keeps two machines from giving out that name twice.
+/// A key also has an empty record that is named by this prefix and the owner's name for the key. That record keeps two
+/// machines from giving out the same name twice.
 const KEY_NAMES: &str = "/s3-key-names/";
 /// The header of a key's record that has the key as JSON.
 const HEADER: &str = "key";

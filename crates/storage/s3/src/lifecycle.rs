@@ -53,6 +53,8 @@ pub(crate) async fn set(
     for rule in &mut configuration.rules {
         rule.id.get_or_insert_with(|| format!("{:016x}", rand::random::<u64>()));
     }
+
+    // This only checks the rules. They are stored as XML.
     reading::rules(configuration.clone())?;
     let xml = to_xml(&configuration)?;
     records::set_header(vault, &bucket_record(&input.bucket)?, RULES_HEADER, Some(xml)).await?;
@@ -67,8 +69,8 @@ pub(crate) async fn delete(
     Ok(S3Response::new(DeleteBucketLifecycleOutput::default()))
 }
 
-/// Refuses lifecycle rules that contain CDATA. The library skips CDATA. A prefix that is written so would become empty,
-/// and its rule would end the whole bucket.
+/// Refuses lifecycle rules that contain CDATA, which the XML parser of `s3s` skips. A prefix written as CDATA would
+/// become empty, and its rule would expire every object of the bucket.
 pub(crate) async fn refuse_cdata(request: Request) -> S3Result<Request> {
     let query = request.uri().query().unwrap_or_default();
     let names_lifecycle = url::form_urlencoded::parse(query.as_bytes()).any(|(name, _)| name == "lifecycle");
@@ -114,7 +116,7 @@ fn to_xml(configuration: &BucketLifecycleConfiguration) -> S3Result<String> {
         return Err(too_large());
     }
     let xml = String::from_utf8(bytes).map_err(S3Error::internal_error)?;
-    // A rule that is read back otherwise would remove other objects than its owner has meant.
+    // If the stored XML parsed to different rules, those could remove objects that the owner meant to keep.
     if from_xml(&xml)? != *configuration {
         return Err(s3_error!(
             InvalidArgument,

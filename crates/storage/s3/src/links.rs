@@ -1,4 +1,5 @@
-//! The owner's API for links; `docs/guides/sharing.md` describes it. It is here because a link is encrypted on this machine.
+//! The owner's API for links, by which others download a file; `docs/guides/sharing.md` describes it. The owner's S3
+//! server has this API, and not the indexer, because a link's copy is encrypted on the owner's machine.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Checks what the library leaves open in signatures of version 2, which boto3 still makes for presigned URLs.
+//! Adds two checks that the library `s3s` lacks for signatures of version 2, which boto3 still makes for presigned
+//! URLs.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -24,7 +25,8 @@ pub(crate) fn check<B>(request: &Request<B>, now: u64) -> S3Result {
     if (is_in_header || is_in_query) && HashSet::<_>::from_iter(&names).len() < names.len() {
         return Err(s3_error!(InvalidArgument, "a parameter is repeated"));
     }
-    // A URL's end has the same place in the signed text as a request's date. Unchecked, it would never end.
+    // A presigned URL's expiry has the same place in the signed text as a request's date. So the URL's signature could
+    // be sent in a header, with the expiry as the date. Without a check of the date, it would be valid for ever.
     let date = text(headers, "x-amz-date").or(text(headers, header::DATE.as_str()));
     if is_in_header && !date.is_some_and(|date| is_present(date, now)) {
         return Err(s3_error!(
@@ -35,6 +37,7 @@ pub(crate) fn check<B>(request: &Request<B>, now: u64) -> S3Result {
     Ok(())
 }
 
+/// Whether an HTTP date is within [`MAX_SKEW`] of `now`.
 fn is_present(date: &str, now: u64) -> bool {
     // Some clients write the zone as a number.
     let date = Timestamp::parse(TimestampFormat::HttpDate, &date.replace("+0000", "GMT"));

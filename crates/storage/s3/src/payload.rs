@@ -1,8 +1,9 @@
 //! Verifies the `x-amz-content-sha256` of an upload, by which the request's signature covers its body.
 //!
-//! The S3 library does that too. But on a processor without instructions for SHA-256 its hasher is less than half as fast
-//! as that of aws-lc, and costs more than all else that the server does with an upload. It cannot be replaced or turned
-//! off, so an upload takes its body past the library. All other requests leave theirs to the library.
+//! The S3 library does that too. But on a processor without instructions for SHA-256 its hasher is less than half as
+//! fast as that of aws-lc, and costs more than all else that the server does with an upload. That hasher cannot be
+//! replaced or turned off. So the handler of an upload takes the body from a request extension, before the library
+//! reads it, and verifies it with aws-lc. The library verifies the bodies of all other requests.
 
 use std::pin::Pin;
 use std::sync::Arc;

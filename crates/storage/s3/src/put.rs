@@ -90,7 +90,8 @@ pub(crate) async fn copy(
             last_modified: Some(time(object.modified)),
             ..CopyObjectResult::default()
         };
-        // A change of metadata must not undo a newer write.
+        // Clients change metadata by copying an object onto itself. Without this condition, such a copy could undo a
+        // write that came after the source was read.
         let source_is_unchanged = Condition::Matches(from.name.clone(), object.etag.clone());
         let mut write = write_in(bucket_record(&input.bucket)?);
         target_conditions.add_to(&mut write, &to);

@@ -1,4 +1,8 @@
 //! Reads and writes the vault's records, with S3's errors.
+//!
+//! A record is the vault's entry for an object, with its headers. Buckets and uploads in parts have records too: empty
+//! objects with internal names. Records are read from this machine's index, which lacks the latest writes of other
+//! machines until it catches up.
 
 use std::sync::Arc;
 
@@ -54,7 +58,8 @@ pub(crate) async fn set_header(
         write.require(Condition::Matches(name.clone(), record.etag.clone()));
         record.headers.remove(header);
         record.headers.extend(value.clone().map(|value| (header.to_owned(), value)));
-        // No client sees a bucket's ETag. A new one keeps a change of another setting from undoing this one.
+        // No client sees a bucket's ETag. Changing it makes a concurrent change of another setting fail its condition
+        // and read the record again, so that it cannot undo this change.
         record.etag = format!("{:016x}", rand::random::<u64>());
         write.change(Change::Put(name.clone(), record));
         match vault.write(write).await {

@@ -1,4 +1,5 @@
-//! Has a client sign again whose region the library refuses, such as `US`, the default of s3cmd.
+//! Tells a client to sign again for the server's region, if it has signed for a region that the library `s3s` refuses.
+//! An example is `US`, the default of s3cmd.
 
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};

@@ -72,7 +72,8 @@ impl Permission {
 }
 
 impl Rights {
-    /// Whether an operation is allowed at a request's path. Names that it has elsewhere need [`Rights::cover`] too.
+    /// Whether an operation is allowed at a request's path. The caller has to check other names in the request, such as
+    /// the source of a copy, with [`Rights::cover`].
     pub(crate) fn allow(&self, operation: &str, path: &S3Path) -> bool {
         let is_in_scope = match path {
             S3Path::Root => true,
@@ -82,7 +83,8 @@ impl Rights {
         is_in_scope && self.permission.allows(operation)
     }
 
-    /// Whether a key, or all keys that begin with it, are within the scope.
+    /// Whether an object's key is within the scope. If `key` is a prefix, the answer holds for all keys that begin with
+    /// it.
     pub(crate) fn cover(&self, bucket: &str, key: &str) -> bool {
         bucket == self.scope.bucket() && key.starts_with(self.scope.key())
     }

@@ -1,7 +1,7 @@
 //! Keeps strangers from using up the connections of the listener for other machines.
 //!
-//! A connection is a stranger's until it has brought a request that a key allows. When all seats are taken, each new
-//! connection displaces a stranger's.
+//! Each connection takes one of a fixed number of seats. It counts as a stranger's until it has brought a request that
+//! an S3 key allows. When all seats are taken, each new connection closes one connection of a stranger.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -54,8 +54,8 @@ impl Seats {
         seat
     }
 
-    /// The oldest connection of the stranger that has most. So a flood displaces itself, and not a distant client that
-    /// is still in its handshake.
+    /// The oldest keyless connection of the client that has the most of them. So a flood of connections displaces its
+    /// own, and not that of a distant client which is still in its handshake.
     fn first_to_leave(&self) -> Option<Arc<Seat>> {
         let open = self.taken.iter().filter_map(Weak::upgrade);
         let strangers: Vec<_> = open.filter(|seat| !seat.has_shown_key.load(Relaxed)).collect();

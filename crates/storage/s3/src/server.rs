@@ -1,4 +1,5 @@
-//! Accepts connections, and keeps the vault in order meanwhile.
+//! The S3 server: accepts connections, and passes their requests to the library `s3s`. Meanwhile it compacts the vault,
+//! aborts abandoned uploads, and removes what lifecycle rules let expire.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,6 +35,8 @@ use crate::{attributes, hoisted, lifecycle, old_signatures, region, signed_heade
 /// The limits of the local listener; further connections wait. With the size of their buffers, this bounds the memory.
 const LIMITS: ConnectionLimits =
     ConnectionLimits { total: 256, when_full: WhenFull::Wait, ..ConnectionLimits::NONE };
+/// The number of connections that the public listener serves at once. When all these seats are taken, a new connection
+/// displaces that of a stranger, who has not yet sent a request with a valid key.
 const PUBLIC_SEATS: usize = 512;
 /// The limits of the public listener. One machine must not take all seats from the others. One connection beyond them
 /// is accepted, to displace a stranger.
@@ -97,6 +100,7 @@ pub fn serve<'a>(
     })
 }
 
+/// Refuses writes to a read-only vault, which shows an earlier state.
 async fn refuse_writes(request: Request, next: Next) -> Response {
     if request.method().is_safe() {
         return next.run(request).await;
@@ -151,6 +155,7 @@ async fn expire_periodically(vault: &Arc<Vault>, warn: &(dyn Fn(&str) + Sync)) {
     }
 }
 
+/// Merges small slices until `end`. After a round that has merged some, the next one follows at once.
 async fn merge_until(vault: &Arc<Vault>, end: Instant) -> iono_client::Result<()> {
     let mut rounds = Periodic::starting_now(MERGE_INTERVAL);
     while rounds.next().await && Instant::now() < end {
@@ -181,6 +186,7 @@ fn s3_service(keys: Keys, hoisted: Vec<String>) -> S3Service {
     builder.build()
 }
 
+/// Answers a request, with the CORS headers that a web page needs. `OPTIONS` is a browser's preflight request.
 async fn answer(keys: Keys, request: Request) -> Response {
     let vault = Arc::clone(&keys.vault);
     let mut response = if request.method() == Method::OPTIONS {
@@ -207,6 +213,7 @@ async fn answer(keys: Keys, request: Request) -> Response {
     response
 }
 
+/// Passes a request to the library, and makes up for what the library does differently from S3.
 async fn carry_out(keys: Keys, mut request: Request) -> Response {
     let method = request.method().clone();
     if let Some(correction) = region::correction(request.headers()) {

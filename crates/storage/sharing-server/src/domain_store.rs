@@ -1,4 +1,7 @@
 //! The claims of sites to domains, in the indexer's database.
+//!
+//! A claim is a site's request to be served at a domain, and many sites can claim the same one. A claim is proven while
+//! a TXT record of the domain has the site's label: the subdomain that names the site among those of all vaults.
 
 use alloy::primitives::B256;
 use iono_sharing::{DomainName, SiteDomain};
@@ -15,6 +18,7 @@ const MAX_CLAIMS_OF_VAULT: i64 = 20;
 /// What DNS has said about a domain that it gives to a site.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Proof {
+    /// The label that the domain's TXT record names.
     pub(crate) label: String,
     pub(crate) points_here: bool,
 }

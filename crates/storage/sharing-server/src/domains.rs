@@ -1,7 +1,9 @@
 //! The own domains of sites: what owners ask of the indexer, and the loops that follow DNS and renew certificates.
 //!
-//! A claim alone gives nothing and keeps nobody out. A site is served at a domain only while a TXT record there has its
-//! label, which no other vault can have. An address would prove nothing, since all sites share the indexer's.
+//! A claim is a site's request to be served at a domain. Alone it gives nothing and keeps nobody out. The site is
+//! served there only while a TXT record of the domain has the site's label: its subdomain at the indexer, which no
+//! other vault can have. That record is the proof. An address record would prove nothing, since all sites share the
+//! indexer's address.
 
 mod dns;
 mod issuer;
@@ -37,7 +39,7 @@ pub struct Domains {
     sharing: Arc<Sharing>,
     dns: Dns,
     issuer: Issuer,
-    /// Has a certificate ordered now, and not at the next interval.
+    /// Wakes the loop that orders certificates, so that a newly proven domain need not wait for the next interval.
     proof_changed: Notify,
 }
 

@@ -1,4 +1,8 @@
 //! The origin of links: one page for all of them, and the REST API that it uses.
+//!
+//! A link has its own encrypted copy of a file, and allows a number of downloads. A recipient claims one of them under
+//! a token of its choice, reads the copy with that token, and then finishes the claim. The key is in the fragment of
+//! the link's URL and never reaches this server: to claim, the recipient sends a hash of it as a bearer token.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -120,7 +124,8 @@ async fn finish(State(sharing): Shared, Path(path): ClaimPath) -> Result<StatusC
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Looks the link up again, so that its end also stops an answer that has begun.
+/// Reads the next range of an answer's body. It looks the link up again each time, so that the link's end also stops an
+/// answer that has begun.
 async fn read_window(
     sharing: Arc<Sharing>,
     id: Id,

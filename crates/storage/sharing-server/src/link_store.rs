@@ -1,4 +1,8 @@
-//! Links and their claims in the indexer's database. Each transaction begins with a write, so SQLite lets it wait.
+//! Links and their claims in the indexer's database. A claim is one download that a recipient has taken under a token.
+//! Each link has its own copy of the file at the holders, which is deleted after the link has ended.
+//!
+//! Each transaction begins with a write. SQLite then waits for a busy database, whereas it would fail a transaction
+//! that reads first and writes later.
 
 use std::time::Duration;
 
@@ -150,7 +154,8 @@ pub(crate) async fn claim(database: &AnyPool, link: &StoredLink, token: &str) ->
 /// Ends a claim whose download is complete.
 pub(crate) async fn finish(database: &AnyPool, id: Id, token: &str) -> Result<(), ServiceError> {
     let mut writing = database.begin().await?;
-    // In Postgres this orders two requests, so that the later one sees both claims finished.
+    // This locks the link's row. If two claims finish at once in Postgres, the later transaction then sees both
+    // finished, and so ends the link.
     let lock = sqlx::query("UPDATE index_links SET claimed = claimed WHERE id = $1");
     lock.bind(id.to_string()).execute(&mut *writing).await?;
     let finish = sqlx::query("UPDATE index_claims SET expires = 0 WHERE link = $1 AND token = $2");
@@ -183,7 +188,8 @@ pub(crate) async fn end(database: &AnyPool, id: Id, ending: Ending) -> Result<()
     Ok(())
 }
 
-/// Ends every link, as is needed after a backup was restored. Returns their number.
+/// Ends every link, and returns their number. This is needed after the database was restored from a backup, in which
+/// links that have been used or revoked since are still open.
 pub async fn remove_all_links(database: &AnyPool) -> Result<u64, ServiceError> {
     let end = sqlx::query(
         "UPDATE index_links SET ending = 'removed', readable_until = $1 WHERE readable_until > $1",

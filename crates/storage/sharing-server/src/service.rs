@@ -29,7 +29,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(2);
 const CONCURRENT_DELETIONS: usize = 8;
 const GIB: u64 = 1 << 30;
 
-/// The slices of an indexer's vaults.
+/// The slices of an indexer's vaults: the units in which holders store encrypted data, each named by its `root` hash.
 #[async_trait]
 pub trait Slices: Send + Sync {
     /// Reads a range of a slice, and verifies it.
@@ -44,7 +44,7 @@ pub trait Slices: Send + Sync {
 pub struct Sharing {
     pub(crate) database: AnyPool,
     pub(crate) settings: Option<Settings>,
-    /// Has the copies of ended links deleted now, and not at the next interval.
+    /// Wakes the loop that deletes the copies of ended links, so that it need not wait for the next interval.
     pub(crate) link_ended: Notify,
     pub(crate) site_cache: SiteCache,
     traffic: Traffic,

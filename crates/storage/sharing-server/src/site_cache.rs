@@ -18,7 +18,8 @@ const CONCURRENT_LOADS: usize = 32;
 /// loads.
 const CONCURRENT_LOADS_OF_VAULT: usize = 4;
 
-/// Names a file's content. Its owner states the hash, so that counts only within the owner's site.
+/// Names a file's content. The site's owner states the hash, and could state that of another site's file. So the key
+/// also has the label that names the site.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct CacheKey {
     pub(crate) label: String,

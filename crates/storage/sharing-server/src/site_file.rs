@@ -94,7 +94,8 @@ impl Source {
         let cache = &self.sharing.site_cache;
         let key = CacheKey { label: self.label.clone(), hash: self.file.hash, encoding };
         if let Some(content) = cache.get(&key) {
-            // The budgets also protect the indexer's link, so they count the same with the cache as without it.
+            // The traffic budgets also protect the indexer's bandwidth, so a hit in the cache is charged like a read
+            // from the holders.
             self.sharing.spend(self.site.vault, self.budget(), self.file.content.sealed_size()).await?;
             metrics::counter!("iono_indexer_site_cache_hits_total").increment(1);
             return Ok(Some(content));

@@ -1,4 +1,5 @@
-//! The origins of sites.
+//! Answers a visitor of a site: finds the file that a path means, or else a redirect or the site's page for missing
+//! files. A site's `label` is its subdomain, which names it among the sites of all vaults.
 
 use std::sync::Arc;
 

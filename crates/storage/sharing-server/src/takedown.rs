@@ -39,8 +39,9 @@ pub async fn remove_reported(
     Ok(Removed { kind: "link", vault: link.vault })
 }
 
-/// The label of the site that is served at a host. A stranger's domain can begin with the label of somebody else's
-/// site, so only its proof tells what is served there.
+/// The label of the site that is served at a host. A label is a site's subdomain at the indexer. But a stranger's own
+/// domain can begin with the label of somebody else's site, so for an own domain only the stored DNS proof tells which
+/// site is served there.
 async fn label_at(
     database: &AnyPool,
     settings: Option<&Settings>,

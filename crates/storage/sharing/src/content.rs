@@ -1,4 +1,5 @@
-//! Where the sealed blocks of a shared file are.
+//! Where the sealed (encrypted) blocks of a shared file are. Holders store them in slices, and an extent is a range of
+//! bytes in one slice.
 
 use std::ops::Range;
 
@@ -11,7 +12,7 @@ const BYTES_PER_EXTENT: u64 = 1 << 20;
 /// go on in the next.
 const SPARE_EXTENTS: u64 = 2;
 
-/// A part of an object without its key.
+/// The size and the place of a shared file's data. It is like a part of a stored object, but lacks the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Content {
     /// The number of plain bytes.

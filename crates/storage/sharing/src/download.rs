@@ -1,4 +1,7 @@
 //! Downloads a link without a wallet. The indexer is not trusted: each block is authenticated, and so is the size.
+//!
+//! A link allows a number of downloads. The recipient claims one under a random token, and can resume with that token
+//! for up to a day. The token and the bytes so far are kept in hidden files beside the target.
 
 mod requests;
 
@@ -52,7 +55,7 @@ pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + 
             let cipher = PartCipher::new(&link.key.0);
             append_missing_blocks(&requests, token, &cipher, &header, partial, progress).await?;
         }
-        // An earlier call has failed only after its download, and needs no claim to be finished.
+        // An earlier call has downloaded all bytes and failed afterwards. The remaining steps need no claim.
         Err(_) if has_all_bytes => {}
         Err(failure) => {
             // The link has ended, so no later call could resume the download.
@@ -70,9 +73,10 @@ pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + 
     };
     refuse_existing(&path)?;
     fs::rename(complete_path, &path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
-    // The last claim's end deletes the copy, so the file's name has to be on the disk first.
+    // When the last claim is finished, the indexer deletes the link's copy. So the rename has to be on the disk before
+    // this claim is finished.
     sync_folder_of(&path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
-    // Only a folder's archive is still there.
+    // This removes a folder's archive. A single file has been renamed, and is no longer at this path.
     let _ = fs::remove_file(&partial_path).await;
     // If this fails, the claim ends within a day.
     let _ = requests.finish(token).await;
@@ -131,7 +135,8 @@ async fn cut_to_whole_blocks(file: &mut File, full_size: u64) -> io::Result<u64>
     Ok(blocks)
 }
 
-/// The token of an earlier attempt, or a new one. It is on the disk before it takes a download.
+/// The token of an earlier attempt, or a new one. A new token is on the disk before it is used for a claim, so that a
+/// crash cannot waste one of the link's downloads.
 async fn keep_token(path: &Path) -> io::Result<B128> {
     if let Ok(bytes) = fs::read(path).await
         && let Ok(token) = B128::try_from(&bytes[..])

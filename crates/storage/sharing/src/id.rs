@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 const ID_BYTES: usize = 12;
 
-/// A hash of the vault's id and more, so no other vault can have it. Written as 24 hexadecimal digits.
+/// The id of a link or a site: a hash of the vault's id together with what tells the link or site apart in that vault.
+/// So no other vault can have the same id. It is written as 24 hexadecimal digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Id(FixedBytes<ID_BYTES>);

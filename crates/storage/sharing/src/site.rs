@@ -34,7 +34,7 @@ impl FromStr for SiteName {
     type Err = FormatError;
 
     fn from_str(text: &str) -> Result<Self, FormatError> {
-        // Labels with two hyphens are reserved, as for `xn--`.
+        // DNS reserves labels with two hyphens in a row, such as those that begin with `xn--`.
         let is_word = |word: &str| {
             !word.is_empty() && word.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit())
         };

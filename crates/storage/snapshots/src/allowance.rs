@@ -1,5 +1,5 @@
-//! How many bytes and how much time a provider gets. The tenant pays for each stored byte, and its workload may stand
-//! still meanwhile.
+//! Limits the size and the slowness of the tar archive in which a lease's volumes come from a provider, or go back to
+//! one. The tenant pays for each stored byte, and its workload may stand still during the copy.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep, timeout};
 const MAX_ARCHIVE_MULTIPLE: u64 = 2;
 /// Longest pause in the copy of an archive. A cluster may take three minutes to attach a volume.
 pub(crate) const MAX_PAUSE: Duration = Duration::from_secs(5 * MINUTE);
-/// After the last piece of a restore, the provider writes what it has in memory to its disk. It gets so many pauses.
+/// After the last piece of a restore, the provider writes what it has in memory to its disk. That may take this many
+/// times the longest pause.
 const FLUSH_PAUSES: u32 = 2;
 const MIN_BYTES_PER_SECOND: f64 = 100_000.0;
 
@@ -54,7 +55,8 @@ impl Allowance {
     }
 }
 
-/// Returns when an upload has to be given up. `piece_bytes` has the size of each piece that the provider takes.
+/// Waits until an upload is so slow that it has to be given up. `piece_bytes` yields the size of each piece that the
+/// provider takes.
 pub(crate) async fn until_stalled(piece_bytes: impl Stream<Item = u64>, max_pause: Duration) {
     let mut piece_bytes = pin!(piece_bytes);
     let mut idle_timeout = max_pause;
@@ -70,7 +72,8 @@ pub(crate) async fn until_stalled(piece_bytes: impl Stream<Item = u64>, max_paus
     }
 }
 
-/// The idle timeout after a piece. Waiting uses the timeout up and bytes restore it, so a trickle ends as silence does.
+/// The idle timeout after a piece. The wait for the piece is subtracted, and each 100 kB adds a second. So a provider
+/// that keeps sending more slowly than that times out, just as a silent one does.
 fn idle_timeout_after(idle_timeout: Duration, bytes: u64, waited: Duration) -> Duration {
     idle_timeout.saturating_sub(waited) + time_for(bytes)
 }

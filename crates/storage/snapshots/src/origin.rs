@@ -1,4 +1,5 @@
-//! The snapshot from which a new lease starts. Its manifest names it, so an interrupted deployment finds it again.
+//! The snapshot from which a new lease starts. The lease's manifest names the snapshot, so that an interrupted
+//! deployment finds it again.
 
 use std::fmt;
 use std::str::FromStr;
@@ -22,7 +23,8 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// Names the snapshot in the manifest. One that is missing or does not fit is refused before anything is paid.
+    /// Names the snapshot in the manifest. A snapshot that is missing, or does not fit the manifest's volumes, is
+    /// refused here, before anything is paid.
     pub async fn write_into(
         &self,
         manifest: Manifest,
@@ -44,7 +46,8 @@ impl Origin {
         Ok(manifest.restored_from(&numbered.to_string()))
     }
 
-    /// Refuses a manifest that names a snapshot by itself. A stranger's file must not choose which data its image gets.
+    /// Refuses a manifest that already names a snapshot. Otherwise the author of a manifest could have one of the
+    /// tenant's snapshots restored into the author's own image.
     pub fn require_none_in(manifest: &Manifest) -> Result<()> {
         let deployment = manifest.parse()?;
         if restore_source(deployment.services.iter().map(|entry| &entry.service)).is_none() {

@@ -1,4 +1,8 @@
 //! Requests to a holder, for one vault.
+//!
+//! A holder is a provider's daemon that keeps pieces: replicas or shards of the vault's encrypted slices. It also keeps
+//! the vault's journal of commits. A reader signs receipts for the bytes that it gets, since traffic is paid only
+//! against receipts. Numbers such as 0.3.0 name earlier releases, whose holders lack some requests.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -28,15 +32,15 @@ use tokio::time::Instant;
 use crate::meter::{Meter, Reading};
 use crate::optional;
 
-/// The header that has the signed grant of an upload, in Base64.
+/// The header that has the grant of an upload, in Base64: the signed permission for the named holders to store a piece.
 pub const GRANT_HEADER: &str = "iono-grant";
 /// Longest time for which an upload may make no progress. It is longer than a holder waits for the next holder.
 const UPLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
 /// Largest answer to an upload, which has a statement of each holder.
 const MAX_STATEMENTS_BYTES: usize = 8 << 10;
-/// Shortest range that is read unchecked. A holder verifies a shorter one before it sends it, since that costs little
-/// beside the request.
+/// Shortest range that is read unchecked, which means that the holder does not verify it before sending. The reader
+/// verifies every range. For a shorter range, the holder's own check costs little beside the request.
 const MIN_UNCHECKED_BYTES: usize = 256 << 10;
 
 /// Reads the value of [`GRANT_HEADER`].
@@ -54,8 +58,8 @@ pub struct Holder {
     peer: Peer,
     key: Arc<SigningKey>,
     pub(crate) meter: Arc<Meter>,
-    /// Whether the holder has sent wrong bytes. They get no receipt, and so use up what the holder sends without one.
-    /// After the first, it checks each range.
+    /// Whether the holder has sent wrong bytes for an unchecked read. Wrong bytes get no receipt, and so use up the
+    /// amount that the holder sends without a receipt. So from then on the holder is asked to check each range.
     has_sent_damage: Arc<AtomicBool>,
 }
 
@@ -127,7 +131,8 @@ impl Holder {
         Ok(optional::send::<()>(request, PEER_TIMEOUT).await?.is_some())
     }
 
-    /// The undo time that the holder knows, or `None` if it is a holder of 0.3.0. The record is not checked.
+    /// The vault's undo time (how long removed data is kept) as the holder knows it, or `None` if it is a holder of
+    /// 0.3.0. The record is not checked.
     pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/undo-time")), PEER_TIMEOUT).await
     }
@@ -137,8 +142,8 @@ impl Holder {
         self.peer.post(&self.path("/undo-time"), signed, PEER_TIMEOUT).await
     }
 
-    /// Whether the holder pins freed pieces, or `None` if it is a holder of 0.4.0, which deletes them in spite of a
-    /// lock.
+    /// Whether the holder pins freed pieces, which means that it keeps them while the owner has locked the vault. It is
+    /// `None` for a holder of 0.4.0, which deletes them in spite of a lock.
     pub async fn pinning(&self) -> Result<Option<Pinning>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/pinning")), PEER_TIMEOUT).await
     }
@@ -165,7 +170,8 @@ impl Holder {
         self.meter.running_reads()
     }
 
-    /// Verifies the block with this byte. It is free for the indexer.
+    /// Fetches and verifies the block that has the byte `at`, as a test that the holder still has the piece. The holder
+    /// does not bill the indexer for that.
     pub async fn audit(&self, piece: Piece, at: u32) -> Result<(), ServiceError> {
         self.fetch(piece, at..at + 1, "&audit=true").await.map(drop)
     }
@@ -250,7 +256,8 @@ impl Holder {
         optional::send(self.peer.request(Method::GET, &self.path("/bill")), PEER_TIMEOUT).await
     }
 
-    /// Gives the holder the indexer's account with its voucher. One of 0.3.0 takes only the voucher.
+    /// Gives the holder the indexer's statement of what the holder is owed, with the voucher that pays it. A holder of
+    /// 0.3.0 gets only the voucher.
     pub async fn settle(&self, signed: &SignedStatement) -> Result<(), ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/statements")).body(encode(signed));
         match optional::send::<()>(request, PEER_TIMEOUT).await? {
@@ -259,9 +266,9 @@ impl Holder {
         }
     }
 
-    /// Reads a long range unchecked, and checked only if it proves wrong. The reader verifies every range, so the
-    /// holder is spared doing the same for a long one. It checks a range that has proved wrong, and so learns that its
-    /// copy has to be repaired.
+    /// Reads a long range without the holder's own check, since the reader verifies every range anyway. If the range
+    /// proves wrong, it is requested again with that check, by which the holder learns that its copy has to be
+    /// repaired.
     async fn fetch_unchecked_first(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, ServiceError> {
         if range.len() >= MIN_UNCHECKED_BYTES && !self.has_sent_damage.load(Ordering::Relaxed) {
             let answer = self.fetch(piece, range.clone(), "&unchecked=true").await;

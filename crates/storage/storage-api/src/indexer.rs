@@ -86,13 +86,14 @@ impl Indexer {
         self.post("/undo-time", signed).await
     }
 
-    /// Whether the indexer pins freed slices, or `None` if it is an indexer of 0.4.0, which neither repairs nor pays
-    /// for them.
+    /// Whether the indexer pins freed slices, which means that it keeps them in use while the owner has locked the
+    /// vault. It is `None` for an indexer of 0.4.0, which neither repairs nor pays for them.
     pub async fn pinning(&self) -> Result<Option<Pinning>, Refusal> {
         self.get_if_served("/pinning").await
     }
 
-    /// A page of the indexer's notices, in the order of their slices.
+    /// A page of the indexer's notices, in the order of their slices. By a notice, the vault says that no object uses a
+    /// slice any more. The slice's undo time, for which removed data is kept, runs from then on.
     pub async fn notices(&self, after: B256) -> Result<Vec<Notice>, Refusal> {
         self.get(&format!("/notices?after={after}")).await
     }

@@ -1,4 +1,7 @@
 //! Counts what a holder has sent, and signs receipts for it.
+//!
+//! A holder is paid for traffic only against a reader's receipts, and stops sending when [`UNRECEIPTED_BYTES`] (64 MiB)
+//! have none. A receipt states the total of a session, and a reader begins a new session every ten minutes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,8 +28,8 @@ pub(crate) struct Meter {
     vault: B256,
     holder: PublicKey,
     counts: Mutex<Counts>,
-    /// A permit for each byte that the holder sends without a receipt. Further reads wait here, since the holder would
-    /// refuse them, and a reader takes that for a claim of unsigned bytes.
+    /// A permit for each byte that the holder sends without a receipt. Further reads wait here. The holder would refuse
+    /// them, and this reader would mistake the refusal for a claim that an earlier reader has left bytes unsigned.
     window: Arc<Semaphore>,
     is_due: Notify,
     sending: tokio::sync::Mutex<()>,
@@ -52,8 +55,9 @@ struct Counts {
 }
 
 impl Counts {
-    /// Adds what a holder may have sent to an earlier reader that was killed before its receipt. Nothing proves that, so
-    /// it is believed only once in the time of a session.
+    /// Accepts a holder's claim that it still lacks a receipt although this reader has signed for everything. An
+    /// earlier reader may have been killed before its receipt, so the next receipt covers [`UNRECEIPTED_BYTES`] more.
+    /// Nothing proves the claim and the vault pays for it, so it is accepted only once per [`SESSION_LENGTH`].
     fn accept_claim(&mut self, unix_now: Timestamp) {
         if unix_now >= self.accepted_claim_at + SESSION_LENGTH {
             self.accepted_claim_at = unix_now;

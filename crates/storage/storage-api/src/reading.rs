@@ -1,4 +1,7 @@
 //! Reads a slice from whichever holders have it: another replica, the intact parts of damaged ones, or other shards.
+//!
+//! A slice is a unit of a vault's encrypted data, and a piece is what one holder keeps of it. That is a whole replica
+//! or, with erasure coding, one of ten shards of which any six restore the slice.
 
 use std::ops::Range;
 
@@ -69,7 +72,8 @@ pub async fn read_piece(
 enum Effort {
     /// Skips the holders that have failed lately.
     Quick,
-    /// Also waits for those, pieces a range together from damaged copies, and signs for what a holder claims.
+    /// Also waits for the holders that have failed lately, and pieces a range together from damaged copies. It also
+    /// signs a receipt for bytes that a holder claims to have sent to an earlier reader.
     Thorough,
 }
 
@@ -157,7 +161,8 @@ impl Search<'_> {
             holder.send_receipt().await?;
             answer = holder.read(piece, range.clone()).await;
         }
-        // All that this reader has got is signed, so the holder misses the receipt of another.
+        // This reader has signed for all that it has got, so the holder claims that another reader's receipt is
+        // missing.
         if asks_for_receipt(&answer) && self.effort == Effort::Thorough {
             holder.meter.accept_claim();
             holder.send_receipt().await?;
@@ -201,7 +206,8 @@ impl Search<'_> {
 
 /// Why a piece cannot be read, from the refusal of each holder.
 fn common_cause(codes: &[Code]) -> Code {
-    // A single holder must not make an outage look like a lock.
+    // Holders answer `Forbidden` while the owner has locked the vault. That needs a majority here, so that a single
+    // holder cannot make an outage look like a lock.
     let forbidding = codes.iter().filter(|code| **code == Code::Forbidden).count();
     if 2 * forbidding > codes.len() {
         Code::Forbidden

@@ -3,7 +3,8 @@
 use iono_metered::{Code, ServiceError};
 use iono_vault::UndoTime;
 
-/// Turns a holder's claim of a conflict into a mere failure. Only a commit that the vault has signed shows a fork.
+/// Turns a holder's claim of a conflict into a mere failure. A conflict means that the vault's journal has forked. The
+/// holder's word does not prove that; only a commit with the vault's signature does.
 pub fn unproven(refusal: ServiceError) -> ServiceError {
     if refusal.code == Code::Conflict { Code::Unavailable.because(refusal) } else { refusal }
 }

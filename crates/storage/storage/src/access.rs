@@ -1,4 +1,8 @@
 //! Finds a vault from the wallet's key or a credential alone: first its fund, then its holders, then its journal.
+//!
+//! The fund is the money that is set aside for the vault in the contract `UsageBook`, and its id is the vault's id. The
+//! fund has a payment channel to each holder's provider, so the chain tells who holds the vault. Its manager is the
+//! vault's indexer. A credential has the keys of one vault, without the wallet's key.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -51,7 +55,7 @@ pub(crate) struct Found {
     pub(crate) journal: Journal,
     pub(crate) fund: FundView,
     pub(crate) synced: Synced,
-    /// The newest descriptor that the owner has signed.
+    /// The newest descriptor (the vault's settings) that the owner has signed.
     pub(crate) signed: Option<SignedDescriptor>,
 }
 
@@ -160,7 +164,8 @@ impl CredentialAccess {
     }
 
     pub(crate) fn cache_folder(&self, keys: &VaultKeys) -> PathBuf {
-        // The key differs between chains, and the id does not.
+        // The folder is named by the vault's public key, since vaults on two chains can have the same id but not that
+        // key.
         self.folder.join(format!("{:x}", keys.signing.public().0))
     }
 

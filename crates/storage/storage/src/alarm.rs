@@ -1,4 +1,7 @@
 //! Warns the owner of a vault that its holders are going to delete.
+//!
+//! Holders delete a vault that has been unpaid or closed for 30 days. They are paid by vouchers, through channels that
+//! reserve parts of the vault's fund. The owner can close a channel only three days after giving notice.
 
 use std::fmt;
 use std::time::Duration;
@@ -63,7 +66,8 @@ impl Alarm {
         Ok(Self::of(id, &view, &synced.answers).await)
     }
 
-    /// It sends requests only to holders that call the vault unpaid.
+    /// The alarm that follows from the fund and the holders' answers, if any. Only holders that call the vault unpaid
+    /// are asked for more: their bill.
     pub(crate) async fn of(id: B256, view: &FundView, answers: &[HolderResponse]) -> Option<Self> {
         let mut asking = Vec::new();
         for answer in answers {
@@ -95,6 +99,8 @@ pub(crate) fn hint_without_holders(view: &FundView, synced: &Synced) -> &'static
     }
 }
 
+/// What the fund still has to pay one holder: its debt, and the part of its last voucher that it has not redeemed. Also
+/// the holder's daily rent, and when it deletes the vault.
 async fn creditor(answer: &HolderResponse, view: &FundView) -> Creditor {
     let state = &answer.state;
     let mut outstanding = view.units(state.debt);
@@ -107,7 +113,8 @@ async fn creditor(answer: &HolderResponse, view: &FundView) -> Creditor {
     if state.is_unpaid {
         deletes_at = match timeout(BILL_TIMEOUT, answer.holder.bill()).await {
             Ok(Ok(Some(bill))) => bill.deletes_at,
-            // The vault has not been unpaid for longer than since its last payment.
+            // Without a bill, the earliest possible date is assumed: the vault cannot have become unpaid before its
+            // last payment.
             _ => Some(state.paid_at + GRACE),
         };
     }

@@ -1,9 +1,9 @@
 //! Lets the upload of a large file continue after an interruption.
 //!
-//! A long upload now and then commits the slices that it has stored, as an internal object: a **checkpoint**. Its ETag is
-//! that of all bytes since the upload began, so a later upload can tell whether its file still has them. That one takes
-//! the matching checkpoints as a part of its object, and encrypts the rest with a new key. With the old key, changed bytes
-//! would repeat a nonce.
+//! A long upload now and then commits the slices that it has stored, as an internal object: a **checkpoint**. The
+//! checkpoint's ETag is the MD5 of all bytes since the upload began, so a later upload can tell whether its file still
+//! has those bytes. The later upload takes the matching checkpoints as one part of its object, and encrypts the rest
+//! with a new key. With the old key, changed bytes would repeat a nonce. One upload is called a run here.
 
 use std::collections::BTreeMap;
 use std::io::{self, SeekFrom};
@@ -26,7 +26,8 @@ use crate::write::{Write, WriteError};
 const FOLDER: &str = "checkpoints";
 /// The checkpoints of an object are removed when it has had no new one for this long.
 const KEPT_SECONDS: u64 = WEEK;
-/// An upload that adds checkpoints removes older ones that it does not use. Newer ones may be another machine's at work.
+/// An upload that adds checkpoints removes those of its object that it does not use, if they are older than this. Newer
+/// ones may belong to an upload that is still running on another machine.
 const UNUSED_KEPT_SECONDS: u64 = DAY;
 
 /// Names the checkpoints of one upload, which has one key.
@@ -165,8 +166,9 @@ async fn part_of(vault: &Vault, checkpoints: &[&Checkpoint]) -> Result<Option<Ob
     Ok(joined)
 }
 
-/// The checkpoints of an object that no upload will use, since one that uses only `used` has taken their place. Without
-/// this, a nightly upload that keeps failing would add to them for ever.
+/// The checkpoints of an object that no upload will use any more: those that are older than a day, and not among the
+/// `used` ones of the present upload. Unless they are removed, a nightly upload that keeps failing would add
+/// checkpoints for ever.
 pub(crate) async fn superseded(
     vault: &Vault,
     target: &ObjectName,

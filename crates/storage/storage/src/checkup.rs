@@ -40,8 +40,9 @@ pub struct Checkup {
     pub write_obstacle: Option<Obstacle>,
     /// What the holders that call the vault unpaid ask for together. `None` if there are none.
     pub debt: Option<Amount>,
-    /// The money that the fund lacks for all debts, the collateral and a month's rent. `None` unless the vault is in
-    /// want of money.
+    /// The money that the fund lacks for all debts, the collateral and a month's rent. The collateral is what each
+    /// holder's channel has to reserve: 30 days of rent at the nominal price. `None` unless the vault is in want of
+    /// money.
     pub top_up: Option<Amount>,
     /// The Unix time at which an object last changed or a backup last ran.
     pub written_at: Option<u64>,
@@ -84,7 +85,8 @@ pub(crate) async fn check(vault: &Vault, effort: Effort) -> Result<Checkup> {
         is_locked: undo_time.is_locked,
         is_closed: fund.fund.settings.manager.is_zero(),
         is_indexer_answering: examined.is_indexer_answering,
-        // The indexer goes by its own account, so its silence about a problem outweighs this estimate.
+        // `top_up` is only this machine's estimate, and the indexer goes by its own account. So a lack of collateral
+        // counts only if the indexer reports a problem too.
         lacks_collateral: top_up.lacks_collateral && examined.has_indexer_problem,
         answering_holders: answers.len(),
         unpaid_holders: unpaid.len(),

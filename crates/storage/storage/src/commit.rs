@@ -1,7 +1,9 @@
 //! Appends writes to the journal.
 //!
-//! A commit is prepared on the local head. Once its pieces are promised it goes to the indexer, which orders it and passes
-//! it to the holders. If another client's commit has taken its place, it is prepared again on the new head.
+//! A commit is prepared on the local head: the last commit that this machine has. Holders then promise to keep the
+//! commit's new pieces until their journal has a commit with its number. Only then does the commit go to the indexer,
+//! which orders it and passes it to the holders. If another client's commit has taken that number, the commit is
+//! prepared again on the new head.
 
 pub(crate) mod clock;
 pub(crate) mod consent;
@@ -41,7 +43,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// Longest time between an upload and its commit. Holders keep slices for a week without a commit, and a laptop can
 /// sleep for longer.
 const MAX_UPLOAD_AGE: Duration = Duration::from_secs(3 * DAY);
-/// How often copies are made for one commit at the word of the holders, and of the indexer. They cost traffic.
+/// Largest number of rounds in which missing pieces of one commit are copied to other holders. It applies once to what
+/// the holders report as missing, and once to what the indexer reports. Each copy costs traffic.
 const MAX_COPY_ROUNDS: usize = 2;
 const TOO_LARGE_WITH_VERSION: &str = "the object and the version before it are too large for one commit; remove the object first, which keeps that version";
 
@@ -85,7 +88,8 @@ impl Committer {
         outcomes
     }
 
-    /// Stores the tails of all objects as one slice. If that fails, the writes keep their tails.
+    /// Stores the tails of all objects as one slice. A tail is the end of an object, or a whole small one, that is too
+    /// short for a slice of its own. If the upload fails, the writes keep their tails.
     async fn store_tails(&self, writes: &mut [Write]) -> Result<()> {
         let mut data = Vec::with_capacity(writes.iter().map(Write::tail_bytes).sum());
         for tail in writes.iter().flat_map(|write| &write.tails) {
@@ -102,8 +106,9 @@ impl Committer {
         Ok(())
     }
 
-    /// Only the index shows how large the versions are that the writes keep. If they overfill the commit, the writes
-    /// are halved until they fit.
+    /// Commits the writes. In a bucket with versioning, a commit also has the records of the versions that its writes
+    /// replace, whose size is known only when it is prepared. If it is then too large, the writes are halved until they
+    /// fit.
     fn append_all(&self, mut writes: Vec<Write>) -> BoxFuture<'_, Vec<Outcome>> {
         Box::pin(async move {
             match self.append_writes(&mut writes).await {
@@ -132,8 +137,8 @@ impl Committer {
     /// Returns `None`, and changes nothing, if the writes do not fit one commit.
     async fn append_writes(&self, writes: &mut [Write]) -> Result<Option<Vec<Outcome>>> {
         let index = &self.journal.index;
-        // If the journal is trimmed beyond a commit's place, nothing shows any more that the commit was overtaken. So
-        // none is prepared on a cache that has been idle for long.
+        // Holders delete old commits (trimming). If they had deleted the one with this commit's number, nothing would
+        // show that the number is taken. So a commit is not prepared on a cache that has been idle for long.
         self.terms.reload_if_stale().await;
         for write in writes.iter_mut() {
             write.chain_time = self.terms.get().fund.now.as_secs();
@@ -147,7 +152,9 @@ impl Committer {
                 return Ok(None);
             }
             let Some(commit) = commit else {
-                // A refusal counts only if the index was up to date, which a commit would have proven.
+                // There is nothing to commit, for example because no write's conditions hold. That is right only if the
+                // index was up to date. An accepted commit would prove it; without one, the index is refreshed and
+                // compared.
                 self.refresher.refresh().await?;
                 if index.head().await? == draft.base {
                     return Ok(Some(outcomes));
@@ -159,6 +166,8 @@ impl Committer {
             }
             let Some(custodies) = self.append(&commit, draft, &added).await? else { continue };
 
+            // The commit is in the journal. Make up for the copies that no holder has confirmed with it, and fail the
+            // writes whose slices still lack some.
             let mut failures_by_root = BTreeMap::new();
             for slice in &added {
                 if let Err(error) = self.restore_missing_copies(slice, &custodies).await {
@@ -198,7 +207,8 @@ impl Committer {
             if promises.has_refusal(Code::Conflict) && self.is_overtaken(draft).await? {
                 return Ok(false);
             }
-            // Promises for failed writes have filled a holder's limit. Only a commit in their place may end them.
+            // Promises for earlier writes that failed have filled a holder's limit. They last until the journal has a
+            // commit with their number, so an empty commit is made to end them.
             if promises.has_refusal(Code::Full) && !uploads.has_ended_old_promises {
                 uploads.has_ended_old_promises = true;
                 let empty = prepare_empty(&self.journal.index, &[]).await?;

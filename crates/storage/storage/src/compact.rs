@@ -3,6 +3,9 @@
 //! One commit adds the new slice and moves the objects, so a crash before it leaves only an upload that expires. A move
 //! applies to whichever objects use the old slice at that commit, so other clients may write meanwhile. Readers can
 //! finish, because holders keep a freed slice for a week.
+//!
+//! The same upkeep writes snapshots of the journal: runs of commits, called pages, that state the whole vault again. A
+//! short step is a small share of this work, for which a user's command can wait.
 
 mod candidates;
 mod plan;
@@ -86,7 +89,8 @@ async fn rewrite_if_due(vault: &Arc<Vault>) -> Result<usize> {
     }
 }
 
-/// The programs that know snapshots also know promises.
+/// Finds out which parties support promises, by which holders keep a new slice until its commit is decided. It asks
+/// them for their snapshots, since the programs that know snapshots also know promises.
 async fn ask_who_promises(vault: &Vault) -> Result<Promisers> {
     let answer = vault.indexer().snapshots().await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;
     let providers = vault.terms.writable_providers().await?;

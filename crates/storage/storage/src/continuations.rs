@@ -1,12 +1,14 @@
 //! Stores the record of an object that has too many slices for one commit.
 //!
-//! Holders and indexers refuse a commit above 4 MiB, and each slice takes 38 bytes of a record. So such a record keeps
-//! only its first extent and its last ones. Those between them lie in internal objects, its **continuations**, each of
-//! which has a commit of its own. They keep their slices from being freed like any other object, also for an older program.
+//! An object's record lists its extents: the ranges of slices that have its bytes. Holders and indexers refuse a commit
+//! above 4 MiB, and each extent takes 38 bytes. So the record of a huge object keeps only its first extent and its last
+//! ones. Those between them lie in internal objects, its **continuations**, each of which has a commit of its own. Like
+//! any other object, a continuation keeps its slices from being freed, also by an older program.
 //!
-//! The first slice is the **anchor**, which the upload's first checkpoint uses. The record is committed only while that
-//! checkpoint exists, and then it and all its copies and earlier versions have one hash. So continuations that have
-//! neither such a checkpoint nor an object of their hash are of no use to anybody, and only those are removed.
+//! A continuation's name has its object's hash and first slice, the **anchor**. These tell whether it is still needed.
+//! During the upload, the first checkpoint (an internal object with the slices stored so far) uses the anchor, and the
+//! record is committed only while that checkpoint exists. Afterwards the object, its copies and its earlier versions
+//! all have the hash. So a continuation is removed only if there is neither such a checkpoint nor such an object.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Notices that much of a vault was removed or overwritten, while that can still be undone.
 //!
-//! The cache of objects cannot tell, since it begins at the latest snapshot, and a large change causes one. So this
-//! follows every commit that the holders keep, in a file of its own. Only this machine can dismiss what it has found,
-//! because whatever is stored in the vault can be changed by a thief.
+//! The cache of objects cannot tell, since it begins at the journal's latest snapshot, and a large change causes a new
+//! snapshot. So this module reads every commit that the holders keep, and counts their effects in a file of its own. A
+//! dismissal is stored in that file too, and not in the vault, where the thief of a credential could forge it.
 
 mod store;
 mod watch;
@@ -33,7 +33,7 @@ pub(crate) async fn follow(vault: &Vault, undo_time: UndoTime) -> Result<Watch> 
     Err(no_journal(&failure).hint("check this machine's network, and try again"))
 }
 
-/// Has this machine report none of the changes so far any more. Returns those that it has reported.
+/// Stops this machine from reporting the large changes found so far, and returns them.
 pub(crate) async fn dismiss(vault: &Vault, undo_time: UndoTime) -> Result<Vec<Damage>> {
     let reported = follow(vault, undo_time).await?.damages();
     open(vault).await?.change(Watch::dismiss).await?;

@@ -1,4 +1,8 @@
 //! What commits do to the index, worked out in memory and then stored at once.
+//!
+//! The index is this machine's SQLite copy of the vault's state, and its head is its last commit. Objects have their
+//! bytes in extents, which are ranges of slices. The index counts the used bytes of each slice, so that unused slices
+//! can be freed.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

@@ -65,7 +65,8 @@ impl Filter {
     }
 
     async fn add_new_objects(&mut self, index: &Index) -> Result<(), ServiceError> {
-        // The condition on the name leaves out internal objects.
+        // The condition on the name leaves out internal objects, whose names begin with a slash and so sort before
+        // 0x30. The plus keeps SQLite from using the index of names.
         let query = sqlx::query_as::<_, (i64, Vec<u8>)>(
             "SELECT id, hash FROM objects WHERE id > ? AND +name >= x'30' ORDER BY id",
         );

@@ -1,4 +1,5 @@
-//! What a machine remembers against a rollback. The file is beside the cache, so that it outlasts the cache.
+//! What a machine remembers of a vault, so that it notices a rollback: holders that show an earlier state than it has
+//! seen. The file is beside the cache's folder, so that it is still there when the cache is deleted.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,7 @@ pub(crate) struct History {
 pub(crate) struct Seen {
     /// A commit that the journal has to have.
     pub(crate) head: Head,
-    /// Providers that were asked for their journal after they had left.
+    /// The former holders that have been asked for their journal since they left. Each is asked only once.
     pub(crate) former: BTreeSet<ProviderId>,
 }
 

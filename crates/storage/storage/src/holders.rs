@@ -1,4 +1,9 @@
 //! A vault's holders, and its former ones. The chain names their providers, and each provider names its holder.
+//!
+//! A holder is present while the vault's fund has a payment channel to its provider that is not being closed, and is
+//! former after that. In a closed fund, all count as present. A holder is silent if requests for its state have gone
+//! unanswered, and hung if a read has timed out. Silent holders are asked only if too few others answer, and reads skip
+//! hung ones.
 
 mod ranking;
 
@@ -44,7 +49,7 @@ struct Known {
     /// The connection to the provider's holder, or `None` until that has been found.
     holder: Option<Holder>,
     standing: RankingStatus,
-    /// Counts the requests for its state.
+    /// Counts the requests for the holder's state that it has not answered in time.
     silence: Silence,
     hang: Hang,
 }

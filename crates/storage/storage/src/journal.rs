@@ -1,5 +1,8 @@
-//! Reads the journal from the holders. The indexer is not asked, and holders that it has sent away are asked once, so
-//! it cannot roll a vault back by more than a commit while one of them has the journal, and not at all while three do.
+//! Reads the journal, the chain of a vault's commits, from the holders into this machine's index.
+//!
+//! The indexer is not asked. It could still try to roll the vault back, by replacing the holders that have the latest
+//! commits. So each former holder is asked once too. While one of them has the journal, the indexer can hide at most
+//! the last commit, and while three have it, none.
 
 mod pull;
 
@@ -67,8 +70,9 @@ impl Journal {
         let puller = Puller::new(&self.index, &answers, seen.head);
         let mut agreeing_lengths = Vec::new();
         for mut answer in answers {
-            // An indexer can die when a commit has reached one holder, and its successor can release that holder. The
-            // others will never have the commit, so no write could follow it.
+            // A former holder's last commit is skipped if too few holders have it for it to be acknowledged. An indexer
+            // can die when a commit has reached one holder, and its successor can release that holder. The others will
+            // never have the commit, so no write could follow it.
             let may_be_abandoned = former.contains(&answer.provider)
                 && !support(answer.state.head, &heads).may_be_acknowledged();
             let pulled = if may_be_abandoned {
@@ -87,6 +91,7 @@ impl Journal {
             }
         }
 
+        // Refuse journals that cannot be read, that have forked, or that lack a commit which this machine has seen.
         if agreeing_lengths.is_empty() && synced.count_refusals(Code::Invalid) > heads.len() / 2 {
             let failure = synced.rejection("no holder gives a journal that can be read");
             return Err(failure.hint(
@@ -109,6 +114,8 @@ impl Journal {
                 );
             }
         }
+
+        // Note that the former holders have been asked, and the commit that the journal has to have from here on.
         if former != seen.former && !heads.is_empty() {
             let head = self.index.head().await?;
             self.history.write(&Seen { head, former })?;

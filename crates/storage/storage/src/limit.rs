@@ -1,4 +1,7 @@
 //! Raises an automatic daily limit when the vault's rent has outgrown it.
+//!
+//! The daily limit is the most that the indexer may reserve of the vault's fund in a day, to pay holders. It is
+//! automatic unless the owner has named an amount. Only a machine with the wallet's key can raise it.
 
 use iono_client::{Amount, Result};
 use iono_storage_api::database::integer;
@@ -11,7 +14,8 @@ use sqlx::SqlitePool;
 
 use crate::vault::Vault;
 
-/// Returns the new limit, if this call has raised it, or an upload since the last call.
+/// Raises the limit if it is too low. Returns the new limit if this call has raised it, or if an upload has done so
+/// since the last call.
 pub(crate) async fn fit_daily_limit(vault: &Vault) -> Result<Option<Amount>> {
     fit_daily_limit_to(vault, 0).await
 }
@@ -23,7 +27,8 @@ pub(crate) async fn fit_daily_limit_to(vault: &Vault, expected_bytes: u64) -> Re
 }
 
 async fn raise_if_low(vault: &Vault, expected_bytes: u64) -> Result<()> {
-    // If the limit becomes too low, the vault's alarm tells the owner.
+    // A machine with only a credential cannot change the fund. If the limit becomes too low, the vault's alarm tells
+    // the owner.
     if !vault.has_wallet {
         return Ok(());
     }
@@ -39,7 +44,8 @@ async fn raise_if_low(vault: &Vault, expected_bytes: u64) -> Result<()> {
     if raised(stored, &terms.fund).is_none() {
         return Ok(());
     }
-    // The transaction also names the manager, so it must not go by a view from before a takeover or a closing.
+    // The fund is read again, since the transaction also sets its manager, the indexer. With an old view, it could undo
+    // a standby's takeover or the closing of the fund.
     let market = &vault.journal.holders.market;
     let view = market.fund(vault.id).await?;
     let Some(limit) = raised(stored, &view) else { return Ok(()) };
@@ -49,8 +55,8 @@ async fn raise_if_low(vault: &Vault, expected_bytes: u64) -> Result<()> {
     Ok(())
 }
 
-/// The size of the slices in use, and of the freed ones that holders may still bill. Commits have no time, so this
-/// machine notes once a day how much has been freed so far.
+/// The size of the slices in use, and of those that were freed within the last week, which holders still bill. The
+/// index does not know when a slice was freed, so this machine notes once a day how much has been freed so far.
 pub(crate) async fn billed_bytes(cache: &SqlitePool, unix_now: u64) -> Result<u64, ServiceError> {
     let select = "SELECT slice_bytes, freed_bytes FROM totals";
     let (all_bytes, freed_bytes): (u64, i64) = sqlx::query_as(select).fetch_one(cache).await?;

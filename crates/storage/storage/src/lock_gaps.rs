@@ -1,4 +1,5 @@
-//! Finds the parties of a locked vault that go on deleting, because they are too old to [pin](iono_storage_rules::pins).
+//! Finds the holders and the indexer of a locked vault that go on deleting freed data. A lock is meant to keep that
+//! data, which is called [pinning](iono_storage_rules::pins), but older releases cannot do so.
 
 use futures::future::join_all;
 use iono_primitives::ProviderId;

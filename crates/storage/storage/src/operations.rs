@@ -38,7 +38,8 @@ use crate::{checkpoints, compact, recover, runs};
 
 impl Access {
     /// The vault's credential, for a machine that is not to have the wallet's key. This first has the indexer and the
-    /// holders guard the vault's undo time against it.
+    /// holders enforce the vault's undo time (how long removed data is kept), so that a thief of the credential cannot
+    /// delete data sooner.
     pub async fn credential(&self) -> Result<Credential> {
         Box::pin(undo::guard(self)).await?;
         Ok(Credential { owners_reader: None, ..self.resolve().await?.credential })
@@ -133,7 +134,7 @@ impl Vault {
         Box::pin(checkup::check(self, Effort::Thorough)).await
     }
 
-    /// Has this machine report none of the large removals and overwrites so far any more, and returns them.
+    /// Stops this machine from reporting the large removals and overwrites found so far, and returns them.
     pub async fn dismiss_damages(&self) -> Result<Vec<Damage>> {
         Box::pin(damage::dismiss(self, undo::time(self).await)).await
     }
@@ -150,8 +151,9 @@ impl Vault {
         fit_daily_limit_to(self, expected_bytes).await
     }
 
-    /// The debts at holders that refuse to work. It pays the smallest first, up to `most` whole tokens in all.
-    /// If it cannot pay one, it pays the others and then fails.
+    /// Pays the holders that refuse to work for lack of rent, and returns their debts. It pays the smallest first, up
+    /// to `most` whole tokens in all; without `most` it only lists them. If it cannot pay one, it pays the others and
+    /// then fails.
     pub async fn pay(&self, access: &Access, most: Option<&str>) -> Result<Vec<Debt>> {
         pay::pay_debts(&self.journal, access, most).await
     }

@@ -4,6 +4,8 @@
 //! within that span, gives an index whose objects can all be read.
 //!
 //! Nothing here depends on a later commit or snapshot, which the thief of a credential may have written.
+//!
+//! A run is one backup of a folder. It takes many commits, so a moment can fall into the middle of it.
 
 pub(crate) mod commits;
 mod end_search;
@@ -213,7 +215,8 @@ impl PastVault {
 pub(crate) async fn longest_journals_first(vault: &Vault) -> Result<Vec<HolderResponse>> {
     let mut answers = vault.journal.sync().await?.answers;
     answers.sort_by_key(|answer| Reverse(answer.state.head.number));
-    // A holder that is far behind would pass an earlier state off as the wanted one. Half of them are tried at least.
+    // A holder that is far behind would pass an earlier state off as the wanted one. So only journals of at least the
+    // median length are kept, which leaves at least half of the holders.
     let median_length =
         answers.get(answers.len().saturating_sub(1) / 2).map_or(0, |answer| answer.state.head.number);
     answers.retain(|answer| answer.state.head.number >= median_length);
@@ -247,7 +250,7 @@ fn kept_of(unix_time: u64, undo_time: UndoTime, now: u64) -> Result<Kept> {
     if unix_time > now {
         return Err(Error::new(ErrorKind::Usage, "that time is in the future").hint("times are in UTC"));
     }
-    // The caller has worked out a time such as "seven days ago" a moment before.
+    // A minute of tolerance, since the caller has worked out a time such as "seven days ago" a moment before.
     let wanted = unix_time + MINUTE;
     let earliest_whole = earliest_time(undo_time, Timestamp::from_secs(now)).as_secs();
     if wanted >= earliest_whole {

@@ -1,4 +1,7 @@
 //! Lets the owner pay holders when no indexer does.
+//!
+//! A holder is paid through a channel, which reserves a part of the vault's fund up to the channel's limit. A payment
+//! is a voucher: a signed statement of the total that the channel owes so far.
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
@@ -96,7 +99,8 @@ async fn ask_again(holders: &Holders, provider: ProviderId) -> Option<HolderResp
 
 async fn pay_holder(access: &Access, fund: &FundView, answer: &HolderResponse, amount: U256) -> Result<()> {
     let provider = answer.provider;
-    // No channel is opened here: the channels name the holders, so a few new ones would hide the others.
+    // No channel is opened here. Clients take the providers with open channels for the vault's holders, so a few new
+    // channels would hide the holders whose channels have ended.
     let channel = fund.channels_of(provider).rfind(|channel| channel.is_lasting()).ok_or_else(|| {
         Error::new(ErrorKind::Funds, format!("the channel to provider {provider} has ended"))
             .hint("`iono storage init` has an indexer open new ones")

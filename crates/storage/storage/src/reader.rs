@@ -1,4 +1,7 @@
 //! Reads objects. Each range is verified, and comes from the next holder if one fails.
+//!
+//! An object consists of parts, each of which is encrypted in blocks with a key of its own. A stream fetches its range
+//! in windows of many blocks, several at a time, within the memory that all streams of the vault share.
 
 mod ahead;
 mod fetch;

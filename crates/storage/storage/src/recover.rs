@@ -1,4 +1,7 @@
 //! Reads a vault anew from its holders.
+//!
+//! Normally the holders have to show the last commit that this machine has seen. A forced recovery takes whatever the
+//! present holders have, and so accepts a rollback: the loss of the latest commits.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,7 +39,9 @@ pub(crate) async fn recover_with(
     let vault = Vault::open_with(access).await?;
     if is_forced {
         announce_rollback(&vault, note).await?;
-        // An indexer of 0.3.0 needs no consent. One that is down, or still waits for holders, is reported below.
+        // This lets the indexer go on without silent holders, even if only they have the last commits. A failure is
+        // ignored: an indexer of release 0.3.0 needs no such consent, and one that is down, or still waits for holders,
+        // is reported below.
         let _ = vault.indexer().skip_silent().await;
     }
     let terms = vault.terms.get();

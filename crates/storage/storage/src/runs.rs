@@ -111,7 +111,8 @@ pub(crate) async fn overdue(vault: &Vault) -> Result<Vec<Overdue>> {
     Ok(all(vault).await?.iter().filter_map(|run| run.overdue(chain_time)).collect())
 }
 
-/// Ages are measured by the chain, since a server whose clock is ahead would otherwise seem fresh for that long.
+/// The chain's time, by which the age of a backup is measured. By the writer's clock, the backup of a server whose
+/// clock is a week ahead would seem fresh for a week longer.
 async fn chain_time(vault: &Vault) -> u64 {
     vault.terms.reload_if_stale().await;
     vault.terms.get().fund.now.as_secs()

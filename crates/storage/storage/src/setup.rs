@@ -1,4 +1,7 @@
 //! Creates a vault, and changes its settings. Each step can be repeated.
+//!
+//! A vault's settings are its descriptor, which the owner signs and the holders keep. Its money is a fund on the chain.
+//! The indexer is the fund's manager, and may reserve up to a daily limit of it for the holders.
 
 mod choices;
 
@@ -138,7 +141,8 @@ impl Setup<'_> {
             Some(present) => present.ceiling,
             None => Market::of(&self.access.client)?.nominal_prices().await?,
         };
-        // The revision follows the time, so that it also replaces one at holders that do not answer now.
+        // The descriptor with the highest revision counts. Taking the chain's time makes this one higher than any
+        // earlier descriptor, also one that only holders which do not answer have.
         let (_, chain_time) = self.access.client.chain().head().await?;
         let revision = chain_time.max(present.map_or(0, |present| present.revision + 1));
         let indexer = self.ask_indexer(indexer).await?;

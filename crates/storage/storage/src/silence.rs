@@ -43,8 +43,9 @@ impl Silence {
     }
 }
 
-/// Whether reads leave a holder out. Time alone does not end that: a read tries holders one after the other, so the
-/// first one's pause would be over when the last one has timed out.
+/// Whether reads skip a holder because a read from it has timed out. That ends when the holder answers again, and not
+/// after a pause. A read tries holders one after the other, so the first one's pause would be over by the time that the
+/// last one has timed out.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Hang {
     is_hung: bool,
@@ -64,7 +65,8 @@ impl Hang {
         self.is_hung = true;
     }
 
-    /// A holder whose disk hangs may still tell its state, so that earns it only one read in each pause.
+    /// Notes that the holder has told its state, which lets reads try it again. A holder whose disk hangs may still
+    /// tell its state, so after repeated timeouts that earns it only one read in each [`PAUSE`].
     pub(crate) fn note_state(&mut self, now: Instant) {
         if self.reads.is_worth_asking(now) {
             self.is_hung = false;

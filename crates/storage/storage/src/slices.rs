@@ -1,4 +1,7 @@
 //! Stores slices at holders, and reads them back. A piece counts as stored only when its holder has signed for it.
+//!
+//! A slice is up to 16 MiB of encrypted data, and a piece is what one holder keeps of it. That is a whole replica or,
+//! in a vault with erasure coding, one of ten shards of which any six restore the slice.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -96,7 +99,7 @@ impl SliceStore {
         };
         read.map_err(|error| match error.code {
             Code::Unpaid => error.into(),
-            // Holders forbid the vault's own key nothing else.
+            // Holders forbid a read with the vault's own key only while the vault is locked.
             Code::Forbidden => Error::from(error).hint(LOCKED_HINT),
             Code::UnknownPiece => Error::from(error).hint(
                 "all holders say that they do not have this data, so waiting does not help; if it was removed, its undo \

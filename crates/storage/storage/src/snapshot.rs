@@ -1,4 +1,6 @@
-//! Writes snapshots, so that a new machine need not read the whole journal, and holders need not keep it.
+//! Writes snapshots: runs of commits that state all slices and objects of the vault again. A new machine reads the
+//! journal only from the latest snapshot on. With the owner's consent, holders later delete the commits before a
+//! snapshot, which is called trimming.
 //!
 //! Each [`page`] is a commit of its own, which states its slices or objects as they are just before it. So other writes
 //! go on meanwhile, and a snapshot that was interrupted can be continued at any later time.
@@ -34,7 +36,7 @@ pub struct SnapshotInfo {
 /// Writes up to `max_pages` of a snapshot, if that spares new machines enough, and the indexer knows snapshots.
 pub(crate) async fn make_if_due(vault: &Vault, max_pages: usize) -> Result<()> {
     let index = vault.index();
-    // Another machine may have written one, so the question is asked again after the indexer's answer.
+    // `is_due` is checked again after the indexer's answer, which may show that another machine has written a snapshot.
     if is_due(index).await? && learn_latest(vault).await? && is_due(index).await? {
         let progress = Box::pin(write_pages(vault, max_pages)).await?;
         if progress.next == Position::End {

@@ -1,4 +1,7 @@
 //! Encrypts an object, and uploads its slices while the next one fills.
+//!
+//! A long upload is now and then cut: the slices since the last cut are committed as a checkpoint, from which an
+//! interrupted upload can continue.
 
 use std::collections::VecDeque;
 use std::io;
@@ -68,7 +71,8 @@ impl Staged {
         self.object.extents().count() + self.uploads.len()
     }
 
-    /// Shortens a record with more than `max_slices`. Commit the result before the object.
+    /// Shortens a record with more than `max_slices`, which would not fit a commit. Its middle extents move into
+    /// continuations: internal objects that have to be committed before the object.
     pub(crate) fn split_off_continuations(&mut self, max_slices: usize) -> Vec<Continuation> {
         if self.slice_count() <= max_slices {
             return Vec::new();

@@ -31,7 +31,7 @@ pub fn expire(vault: &Arc<Vault>, now: u64) -> BoxFuture<'_, Result<usize>> {
         let mut first_failure = None;
         let mut buckets = vault.entries(ObjectName::BUCKETS);
         while let Some(entry) = buckets.try_next().await? {
-            // The failure of one bucket must not keep up the rent of the others.
+            // The other buckets are searched even if one fails, or their expired objects would go on costing rent.
             match expire_in(vault, entry.name, now).await {
                 Ok(count) => removed += count,
                 Err(failure) => first_failure = first_failure.or(Some(failure)),
@@ -69,6 +69,7 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
+    /// The search of a bucket, or `None` if the bucket has no rules, or was searched today with the same settings.
     fn if_due(
         vault: &'a Arc<Vault>,
         record_name: ObjectName,
@@ -140,7 +141,8 @@ impl<'a> Search<'a> {
         write.require(self.same_settings.clone());
         write.allow_division();
         for (version, status) in expired {
-            // A current object is removed as a client would do it, so a bucket with versions keeps it.
+            // A current object is removed without a version id, as by a client's plain DELETE. So a bucket with
+            // versioning keeps it as an earlier version, behind a delete marker.
             let id = (!matches!(status, VersionStatus::Current)).then(|| version.id());
             let expected = Expected::unchanged(&version);
             write.remove(version.name, id, Some(expected));
@@ -169,7 +171,8 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Finds the status of each version in a listing. A marker that hides earlier versions has none, and so never expires.
+/// Finds the status of each version in a listing, which has the versions of a key from the newest to the oldest. A
+/// delete marker that is the latest version and hides earlier ones gets no status, and so never expires.
 #[derive(Default)]
 struct Walk {
     /// The version before the next one in the listing.

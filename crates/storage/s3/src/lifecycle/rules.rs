@@ -1,4 +1,7 @@
-//! Decides what has expired.
+//! Decides what has expired by a bucket's lifecycle rules.
+//!
+//! In a bucket with versioning, a replaced object stays as an earlier version, which S3 calls noncurrent. A removal
+//! there only adds a delete marker: a version without content, which hides the earlier ones.
 
 use iono_storage::written_at;
 use iono_time::{DAY, Timestamp};
@@ -13,7 +16,9 @@ pub(super) struct Rules(pub(super) Vec<Rule>);
 pub(super) struct Rule {
     pub(super) id: String,
     pub(super) filter: Filter,
+    /// When the latest version of a key expires: S3's `Expiration`.
     pub(super) latest: Option<LatestExpiry>,
+    /// When the earlier versions of a key expire: S3's `NoncurrentVersionExpiration`.
     pub(super) earlier: Option<EarlierExpiry>,
     /// Unfinished uploads are aborted so many days after their beginning.
     pub(super) upload_days: Option<u64>,
@@ -76,6 +81,7 @@ impl Rules {
             .min()
     }
 
+    /// Whether some rule chooses by their tags which earlier versions expire.
     pub(super) fn end_versions_by_tag(&self) -> bool {
         self.0.iter().any(|rule| rule.earlier.is_some() && !rule.filter.tags.is_empty())
     }
@@ -94,7 +100,8 @@ impl Rule {
         let written_at = Timestamp::from_secs(written_at(object));
         if let VersionStatus::Earlier { replaced_at, newer_versions } = status {
             let expiry = self.earlier.filter(|expiry| newer_versions >= expiry.kept_versions)?;
-            // A program of 0.3.0 may have replaced it with a clock that was far behind.
+            // Release 0.3.0 may have dated the replacement by a clock that was far behind. So the days never count from
+            // before this version itself was written.
             return Some(midnight_after(replaced_at.max(written_at), expiry.days));
         }
         match self.latest? {

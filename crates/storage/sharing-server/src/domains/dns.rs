@@ -69,7 +69,7 @@ impl Dns {
             return Ok(None);
         };
         let (theirs, ours) = tokio::try_join!(self.addresses(domain), self.addresses(&self.host))?;
-        // Visitors and the authority may use any of the addresses.
+        // Visitors and the certificate authority may use any of the domain's addresses, so all must be the indexer's.
         let points_here = !theirs.is_empty() && theirs.is_subset(&ours);
         Ok(Some(Proof { label, points_here }))
     }

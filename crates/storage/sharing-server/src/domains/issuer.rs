@@ -1,4 +1,7 @@
 //! Orders, renews and serves the certificates of proven domains.
+//!
+//! A domain is proven when its DNS names the site that is served there. Certificates come from a certificate authority
+//! such as Let's Encrypt, by ACME.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -123,7 +126,8 @@ fn due_domains(
     due
 }
 
-/// The rate limits give each lease a share of the orders. Here a vault stands for a lease.
+/// The key under which [`Orders`] counts a vault's orders. Its rate limits give each lease a share of the orders, by
+/// the lease's 64-bit id. Here the low 64 bits of the vault's id take that place.
 fn limit_key(vault: B256) -> u64 {
     U256::from_be_bytes(vault.0).wrapping_to()
 }

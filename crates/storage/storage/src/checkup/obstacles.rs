@@ -53,6 +53,8 @@ pub(super) struct Facts {
     pub(super) unpaid_holders: usize,
     /// The number of holders that have to take part in a write.
     pub(super) needed_holders: usize,
+    /// The copies of the slice that is closest to being lost. Its margin is the number of further copies that it can
+    /// lose and still be read.
     pub(super) weakest: Option<Copies>,
 }
 

@@ -1,8 +1,10 @@
-//! The time of a commit. Holders must not be able to change it, so it is that of the newest record among its changes.
+//! The time of a commit. Holders must not be able to change it, so it is taken from the signed changes: it is the
+//! newest time among the objects that the commit writes.
 
 use iono_vault::{Change, Object, ObjectName};
 
-/// The name of the hidden object that tells the time of a commit without any other.
+/// The name of the hidden object that a commit writes only to record its time, if none of its other objects has that
+/// time.
 pub(crate) fn name() -> ObjectName {
     ObjectName::internal("clock")
 }

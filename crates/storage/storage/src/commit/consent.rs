@@ -1,5 +1,6 @@
-//! The owner's consent that the commits before a snapshot are deleted. Programs of 0.3.0 read a journal only from its
-//! first commit, so a vault that they have begun keeps all commits until its owner says otherwise.
+//! The owner's consent to trimming, by which holders delete the commits before a snapshot. A snapshot is a run of
+//! commits that state the whole vault again. Programs of release 0.3.0 read a journal only from its first commit, so a
+//! vault that they have begun keeps all commits until its owner consents.
 
 use iono_vault::{Change, Object, ObjectName};
 

@@ -1,4 +1,7 @@
 //! Works out the next commit from the index: which writes it has, and which slices it adds and frees.
+//!
+//! The index is this machine's SQLite copy of the vault's state, and its head is its last commit. A commit frees the
+//! slices that no object uses any more, so that holders delete them later.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -47,6 +50,7 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
     let mut states = SliceStates::default();
     states.load(&mut reading, &named_roots).await?;
 
+    // Apply each write whose conditions hold, and whose objects use no slice that has been freed.
     let mut outcomes = Vec::new();
     let mut changes = Vec::new();
     let mut uploaded = BTreeMap::new();
@@ -61,7 +65,8 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
             outcomes.push(Ok(effects));
         }
     }
-    // No program of 0.3.0 has written to a vault whose first commit is this one.
+    // A new vault consents to the trimming of its journal in its first commit. Only programs of release 0.3.0 need the
+    // whole journal, and none of them has written to this vault.
     if draft.base.number == 0 && !changes.is_empty() {
         draft.change(&mut reading, &[consent::change()]).await?;
         changes.push(consent::change());
@@ -70,6 +75,8 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
         draft.change(&mut reading, std::slice::from_ref(&clock)).await?;
         changes.push(clock);
     }
+
+    // Decide which slices the commit adds, and free as many unused ones as it still has room for.
     uploaded.retain(|root, _| states.get(*root).is_added(draft.growth_of(*root)));
     let added: Vec<Slice> = uploaded.into_values().cloned().collect();
     let record_bytes = encode(&(&changes, &added)).len();
@@ -93,7 +100,7 @@ pub(crate) struct EmptyCommit {
     pub(crate) commit: Signed<Commit>,
 }
 
-/// The commit frees those of the `due` slices that are kept and unused.
+/// Prepares a commit without writes. It frees those of the `due` slices that are unused and not freed yet.
 pub(crate) async fn prepare_empty(index: &Index, due: &[B256]) -> Result<EmptyCommit, ServiceError> {
     let mut reading = index.pool.begin().await?;
     let mut draft = index.new_draft(&mut reading).await?;
@@ -149,7 +156,8 @@ async fn unused_slices(
 ) -> Result<Vec<B256>, ServiceError> {
     states.load(reading, &draft.shrunk_slices()).await?;
     if undo_marker::is_set_by(draft) || undo_marker::is_set(&mut *reading).await? {
-        // The copy of a link cannot be brought back, so it alone does not wait for the undo time.
+        // In this vault, unused slices are freed only after the undo time, for which removed data is kept. Temporary
+        // slices are freed at once: they have the copies of links, which cannot be brought back anyway.
         states.by_root.retain(|root, state| state.is_freed(draft.growth_of(*root)));
         let mut temporary = temporary_among(reading, states.by_root.into_keys().collect()).await?;
         temporary.truncate(room);

@@ -1,7 +1,9 @@
 //! Has holders promise to keep the new pieces of a commit, before the commit leaves this machine.
 //!
-//! Whoever has a signed commit can deliver it at any later time. An indexer that lies, or is of 0.3.0, asks for no
-//! promises, and the commit would then replace objects by pieces that have expired.
+//! A holder deletes an uploaded piece after a week unless a commit names it, or it has promised to keep the piece until
+//! that commit's number is taken. Whoever has a signed commit can deliver it at any later time. Without promises, a
+//! late commit would replace objects by pieces that are gone. This machine asks for them itself, since an indexer that
+//! lies, or is of release 0.3.0, does not.
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;

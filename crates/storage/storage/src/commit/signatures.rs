@@ -11,8 +11,9 @@ use iono_vault::{Commit, Signed};
 
 use crate::holders::Holders;
 
-/// An indexer answers once `write_quorum` holders have signed. With stand-ins that is no majority, and the remaining
-/// signatures are fetched from the holders.
+/// Verifies the holders' signatures that the indexer has returned, and fetches further ones from the holders until they
+/// are a majority. The indexer answers once `write_quorum` holders have signed. That may be no majority if it has added
+/// stand-ins: further holders beside those that are silent.
 pub(super) async fn require_majority(
     holders: &Holders,
     commit: &Signed<Commit>,
@@ -20,7 +21,8 @@ pub(super) async fn require_majority(
     write_quorum: usize,
 ) -> Result<Custodies, ServiceError> {
     let mut custodies = verify(holders, commit, &acknowledgements);
-    // Only a commit that the indexer has ordered may go to the holders.
+    // Below, this machine sends the commit to holders itself. It may do so only if the indexer has ordered the commit,
+    // which a quorum of signatures shows.
     if custodies.holder_count() < write_quorum {
         return Err(Code::Unavailable.because("too few holders have signed for the commit"));
     }

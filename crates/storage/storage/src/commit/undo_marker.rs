@@ -1,5 +1,9 @@
-//! The hidden object that tells writers to leave unused slices to [notices](iono_storage_rules::undo). It spares each write a
-//! look at the undo time. Nobody gains by removing it, since the indexer goes by the owner's record.
+//! The hidden object that tells writers not to free unused slices at once, because the vault keeps removed data for a
+//! longer undo time. Such a slice gets a [notice](iono_storage_rules::undo) instead, which tells the indexer that its
+//! undo time begins.
+//!
+//! The marker spares each write a request for the undo time. A thief gains nothing by removing it, since the indexer
+//! goes by the undo time that the owner has signed.
 
 use iono_storage_api::ServiceError;
 use iono_vault::ObjectName;

@@ -54,7 +54,8 @@ pub(super) async fn used_ranges(index: &Index, slices: &[Candidate]) -> Result<V
 
 /// The emptiest of the slices of which at most half is used.
 async fn sparse_slices(index: &Index, max_size_bytes: u32) -> Result<Vec<Candidate>, ServiceError> {
-    // No step could free an unused slice that waits for its undo time.
+    // If the vault keeps removed data for a longer undo time, wholly unused slices are left out. They are freed only
+    // when that time is over, so no step could free them.
     let min_used_bytes = u32::from(undo_marker::is_set(&index.pool).await?);
     let query = sqlx::query(
         "SELECT root, size, used FROM slices INDEXED BY half_empty_slices

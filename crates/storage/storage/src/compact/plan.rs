@@ -19,7 +19,8 @@ const MAX_CONCURRENT_READS: u32 = 8;
 /// The number of random bytes that begin a new slice. Otherwise it could equal one that was freed.
 const SALT_BYTES: usize = 16;
 
-/// Who sees to it that a new slice is kept until its commit is decided. Programs of 0.3.0 do not.
+/// Which parties support promises, by which a holder keeps a new slice until its commit is decided. Programs of release
+/// 0.3.0 do not.
 pub(super) struct Promisers {
     pub(super) has_indexer: bool,
     /// The holders that take new slices, and are not known to promise.
@@ -27,8 +28,9 @@ pub(super) struct Promisers {
 }
 
 impl Promisers {
-    /// A commit that an outage delays for a week frees the old slices after all copies without a promise have expired.
-    /// Nobody has asked for a move, so it waits until some copy is sure to be promised.
+    /// Whether at least one copy of a new slice is sure to be promised. Copies without a promise expire after a week.
+    /// If an outage delayed the commit for that long, it would free the old slices when the new one is gone. No user
+    /// waits for a move, so it is put off until it is safe.
     pub(super) fn make_moves_safe(&self, replicas: u8) -> bool {
         self.has_indexer && self.holders_without < usize::from(replicas)
     }
@@ -141,6 +143,7 @@ pub(super) struct NewSlice {
 /// A [`Move`] into a slice that is still filling, and so has no root yet.
 pub(super) struct Copied {
     from: B256,
+    /// Each copied range of the old slice, with its offset in the new one.
     ranges: Vec<(Range<u32>, u32)>,
 }
 

@@ -1,4 +1,7 @@
 //! The file in which a machine counts what each commit removes and overwrites.
+//!
+//! Commits that follow each other closely are judged together, as a burst. The last commit before a burst is its
+//! baseline, and [`Watch`] decides whether the burst has lost too much of that state.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -167,7 +170,7 @@ impl Counter<'_> {
             let old = Content { size: row.try_get(1)?, fingerprint: row.try_get(2)? };
             let is_of_baseline = row.try_get::<u64, _>(3)? <= self.baseline;
             match edits.get(&name).copied().flatten() {
-                // A snapshot states each object again.
+                // The same content is no change. A snapshot of the journal writes every object again in this way.
                 Some(new) if new == old => {
                     edits.remove(&name);
                     continue;

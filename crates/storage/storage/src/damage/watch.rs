@@ -2,6 +2,9 @@
 //!
 //! Commits that remove or overwrite objects are taken together as a **burst** while they follow each other closely. A
 //! burst is compared with the state before it, which is its **baseline**.
+//!
+//! A **run** is one backup of a folder, whose start and end are recorded by commits. Changes can be undone for the
+//! vault's undo time, for which holders keep removed data.
 
 use std::collections::BTreeMap;
 
@@ -18,9 +21,11 @@ const MAX_PAUSE_SECONDS: u64 = HOUR;
 const MAX_BURST_SECONDS: u64 = DAY;
 /// Fewest lost objects that count as damage. A few dumps that are replaced each night are no damage.
 const MIN_LOST_OBJECTS: u64 = 20;
-/// Ransomware that renames files doubles the objects before it removes the old ones, so a half would be too much.
+/// A burst is damage if it loses at least one in this many of the objects. Ransomware that renames files doubles the
+/// objects before it removes the old ones, so a threshold of one half would be too high.
 const LOST_PART_OF_OBJECTS: u64 = 3;
-/// A vault has shrunk if less than this part of its bytes is left. Replacing one dump by the next leaves a half.
+/// A vault has shrunk if less than a quarter of its bytes is left. The threshold is below one half, since replacing one
+/// dump by the next leaves a half.
 const LEFT_PART_OF_BYTES: u64 = 4;
 const MIN_SHRUNK_BYTES: u64 = 100 << 20;
 
@@ -90,7 +95,8 @@ struct Burst {
 }
 
 impl Burst {
-    /// A backup counts by itself too, or a large neighbour would hide its loss.
+    /// Whether the burst counts as damage. Each folder with regular backups is also judged alone, or a large neighbour
+    /// in the same vault would hide its loss.
     fn is_large(&self, left: Totals, backups: &CountsByFolder) -> bool {
         let is_emptied = left.objects == 0 || self.has_removed_backup;
         let is_many_of_folder = |(folder, lost): (&String, &u64)| {
@@ -208,7 +214,8 @@ impl Watch {
         let earliest = earliest_time(reach, Timestamp::from_secs(now)).as_secs();
         self.damages.retain(|damage| damage.began_at >= earliest);
         for damage in &mut self.damages {
-            // What was removed before the undo time was raised has only the holders' week for certain.
+            // The undo time was raised at `kept_since`. What was removed before that is certain to be kept only for the
+            // default of a week.
             let is_before_raise = damage.began_at < undo_time.kept_since;
             let kept = if is_before_raise { UndoTime::default() } else { undo_time };
             damage.undo_until = damage.began_at + kept.seconds();
@@ -220,7 +227,8 @@ impl Watch {
         self.burst = None;
     }
 
-    /// A folder that is written only once, such as one for each day, is meant to be removed some time.
+    /// Notes a folder as a regular backup if it has a schedule, or is backed up for the second time. A folder that is
+    /// written only once, such as one for each day, is not noted, since it is meant to be removed some time.
     fn note_run(&mut self, run: &Run) {
         let Some(last_end) = run.last_end else { return };
         let is_repeated = !run.is_finished || self.backups.contains_key(&run.folder);

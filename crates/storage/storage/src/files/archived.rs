@@ -1,4 +1,7 @@
 //! What the headers of an archive's object say about its file, and the order in which a restore applies that.
+//!
+//! An archive here is no tar file, but an upload with `--archive`. Each file is an object of its own, whose headers
+//! keep the file's mode, owner, time, extended attributes, hard links and holes.
 
 use std::collections::BTreeMap;
 use std::fs::File;

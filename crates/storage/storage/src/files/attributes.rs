@@ -1,4 +1,5 @@
-//! The kind, mode, owner and time of a file, which an archive keeps in a header of its object.
+//! The kind, mode, owner and time of a file. An archive (an upload with `--archive`) keeps them in a header of the
+//! file's object.
 
 use std::fs::Metadata;
 use std::io;

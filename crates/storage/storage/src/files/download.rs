@@ -1,4 +1,7 @@
 //! Copies objects out of a vault, into files or a stream.
+//!
+//! An archive is an upload with `--archive`, whose objects also keep links, modes, owners and times. A loss is such a
+//! property that a restored file does not get. It is reported, and is no failure.
 
 use std::fs::File;
 use std::io;
@@ -293,7 +296,8 @@ impl Download<'_> {
     }
 }
 
-/// Creates a folder that is `to` or below it. An empty one has no file that would fail in its place.
+/// Creates a folder that is `to` or below it. A failure has to be reported here, since an empty folder has no file
+/// whose download would report it.
 fn create_folder(to: &Path, path: PathBuf, is_archive: bool, archived: Option<Archived>) -> Result<Fetched> {
     let created = Folder::create(to, &path, is_archive);
     created.or_fail(ErrorKind::Failed, format_args!("cannot create the folder {}", path.display()))?;

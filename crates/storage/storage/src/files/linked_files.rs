@@ -49,8 +49,9 @@ impl LinkedFiles {
     }
 }
 
-/// Objects become one file only if nothing is lost by that. One of them may be older than the others, as after an
-/// interrupted upload, or a program that knows no hard links may have changed it.
+/// A hash that is equal for the objects that are restored as hard links of one file. It covers their content and
+/// attributes too, since these can differ: one object may be older than the others, as after an interrupted upload, or
+/// a program that knows no hard links may have changed it.
 fn identity(name: &ObjectName, object: &Object, link: HardLink) -> Option<blake3::Hash> {
     let Archived { attributes, xattrs } = Archived::of_object(object)?;
     let file = (link.folder_in(name.key()), link.file);

@@ -1,7 +1,7 @@
 //! Keys for the names of files. A key is Unicode, and a file's name can be any bytes.
 //!
-//! Each byte that is no UTF-8 becomes a character for private use, and a header marks the object. The marks keep the keys
-//! of all other names as they are, also if those have such characters.
+//! Each byte that is no UTF-8 becomes a character for private use, and a header marks the object as escaped. Only the
+//! keys of marked objects are converted back, so a valid name that happens to have such characters stays as it is.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};

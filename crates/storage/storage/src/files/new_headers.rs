@@ -1,4 +1,6 @@
-//! Writes objects whose content the vault has already: with new headers, or under a further name.
+//! Writes objects whose content the vault has already, without sending it again. Either only the file's attributes have
+//! changed, which are in the object's headers. Or the object is a further name (a hard link) of a file that is stored
+//! under another name, its original.
 
 use std::sync::Arc;
 
@@ -34,7 +36,7 @@ struct Waiting {
     name: ObjectName,
     /// The object that has the content. Unless it is the original for a further name, it has the same name.
     source: ObjectName,
-    /// The headers belong to this content.
+    /// The ETag that `source` must still have, since the headers describe the file with this content.
     etag: String,
     headers: Headers,
 }
@@ -78,8 +80,8 @@ impl NewHeaders {
     }
 }
 
-/// It leaves out the objects whose source has got other content meanwhile, since the later write wins. It returns the
-/// further names among them, which that write has not given any content.
+/// Builds the write for the waiting objects. It leaves out those whose source has got other content meanwhile, since
+/// the later write wins. The further names among those are returned too, because they remain unwritten.
 async fn write_of(vault: &Vault, waiting: &[Waiting]) -> Result<(Write, Vec<ObjectName>)> {
     let mut write = Write::default();
     write.allow_division();
@@ -94,7 +96,8 @@ async fn write_of(vault: &Vault, waiting: &[Waiting]) -> Result<(Write, Vec<Obje
             object.headers.clear();
         }
         update_headers(&mut object.headers, headers);
-        // In a bucket with versions, the days of the earlier record count from this time.
+        // In a bucket with versioning, this write turns the old record into an earlier version. Lifecycle rules count
+        // that version's days from this time.
         object.modified = iono_time::unix_now();
         write.require(Condition::Matches(source.clone(), etag.clone()));
         write.change(Change::Put(name.clone(), object));

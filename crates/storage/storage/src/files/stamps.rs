@@ -40,7 +40,8 @@ impl Stamp {
         (metadata.ctime().saturating_add(SETTLED_SECONDS) < now.cast_signed()).then(|| Self::of(metadata))
     }
 
-    /// It stands for the file together with one object, so it is void once another machine has replaced that.
+    /// A digest of the stamp and of the hash of the file's object. It no longer matches once the file has changed, or
+    /// another machine has replaced the object.
     fn digest_with(self, object_hash: B256) -> [u8; 32] {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&self.size.to_be_bytes());
@@ -76,7 +77,8 @@ impl Stamps {
         Ok(query.fetch_optional(&self.cache).await?.is_some())
     }
 
-    /// The object need not be committed yet, since no other has its hash.
+    /// Notes that the file with this stamp has the object's content. The object need not be committed yet: if its
+    /// commit fails, no other object will have its hash, so the stamp matches nothing.
     pub(super) async fn add(
         &mut self,
         name: &ObjectName,

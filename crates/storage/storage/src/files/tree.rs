@@ -1,4 +1,5 @@
-//! Finds the files and folders that a link to a folder carries, on this machine or in the vault.
+//! Finds the files and folders that are sent when a folder is shared by a download link. The folder is on this machine
+//! or in the vault.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;

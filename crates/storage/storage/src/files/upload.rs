@@ -1,4 +1,8 @@
 //! Copies a file or a folder into a vault. It sends only what the vault lacks.
+//!
+//! A file is not even read if its stamp (size, inode and times) is the one that was noted with its object. A file with
+//! several hard links is sent once, as the original, and its further names share that object's content. An interrupted
+//! upload continues from its checkpoints, which have the slices that it has stored.
 
 use std::fs::Metadata;
 use std::io;
@@ -66,6 +70,8 @@ pub(crate) async fn upload(
     upload.done.failed = failed;
     upload.has_lost_files = has_lost_files;
     upload.losses = losses;
+
+    // Store one name of each file first. The further names of hard-linked files need those objects to be committed.
     let Rounds { first_names, further_names } = Rounds::of(vault, &items).await?;
     upload.store_all(from, &first_names, metadata.is_dir()).await?;
     if !further_names.is_empty() {
@@ -74,6 +80,8 @@ pub(crate) async fn upload(
         // Nothing may be removed before it is certain that these names are stored.
         upload.flush().await?;
     }
+
+    // Remove the objects that the folder has no file for. Any failure prevents that, also a folder that has gone.
     if metadata.is_dir() && !is_still_there(from, &metadata) {
         upload.done.failed.push(about(from, "it was moved or unmounted meanwhile"));
     }
@@ -155,7 +163,7 @@ impl<'a> Upload<'a> {
             return Ok(());
         }
         let stamp = Stamp::if_settled(&source.metadata, opened_at).filter(|_| item.kind == Kind::File);
-        // Reading a large file takes minutes, in which nothing is sent that would have to be kept.
+        // Comparing a large file with its object takes minutes. It sends nothing, so a stop can cancel it at once.
         let stop = &self.options.stop;
         let Some(equal) = stop.run_until_cancelled(self.equal_object(item, &mut source, stamp)).await else {
             self.done.is_interrupted = true;
@@ -335,7 +343,8 @@ impl<'a> Upload<'a> {
     }
 }
 
-/// The mount point of a disk that has gone is another folder.
+/// Whether the path still leads to the same folder. After its disk was unmounted, the path leads to the mount point,
+/// which has another device and inode.
 fn is_still_there(folder: &Path, before: &Metadata) -> bool {
     folder.metadata().is_ok_and(|now| now.dev() == before.dev() && now.ino() == before.ino())
 }

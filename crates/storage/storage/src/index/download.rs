@@ -1,4 +1,5 @@
-//! Replaces the index by what a snapshot states.
+//! Replaces the index, this machine's SQLite copy of the vault's state, by what a snapshot states. A snapshot is a run
+//! of commits, from after its `base` up to its `end`, that state all slices and objects again.
 //!
 //! Other processes read the index, and a part of a snapshot is no state of the vault. So the commits wait in a file until
 //! all have come, and enter the index in one transaction that does not wait for the network.

@@ -1,4 +1,7 @@
 //! Takes from one holder the commits that the index lacks, from a snapshot on where that is shorter or the only way.
+//!
+//! A snapshot is a run of commits that state the whole vault again, and holders may delete (trim) the commits before
+//! it. A rollback record says that the owner has accepted a shorter journal, and has given up the commits after it.
 
 use std::cmp::Reverse;
 
@@ -14,7 +17,8 @@ use crate::index::{Download, Index};
 /// Fetches commits from the holders during one sync.
 pub(super) struct Puller<'a> {
     index: &'a Index,
-    /// All holders that have answered. Any of them may know a snapshot that the others have, but have not heard of.
+    /// All holders that have answered. All are asked for snapshots, since a holder can have a snapshot's commits
+    /// without the signed record that describes it.
     holders: Vec<Holder>,
     /// The commit that the journal has to have.
     seen: Head,

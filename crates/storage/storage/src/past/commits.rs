@@ -7,7 +7,8 @@ use iono_vault::{Change, Commit, Head, Signed, Snapshot, VaultKeys};
 
 use crate::holders::HolderResponse;
 
-/// The snapshot at which the holder's journal begins, if it is trimmed. It is older than the undo time.
+/// The snapshot at which the holder's journal begins, or `None` if it begins at the first commit. A snapshot states the
+/// whole vault again. Once it is older than the undo time, holders may delete the commits before it.
 pub(crate) async fn origin(holder: &Holder, keys: &VaultKeys) -> Result<Option<Snapshot>, ServiceError> {
     let signed = holder.snapshots().await?.and_then(|known| known.origin);
     Ok(signed.map(|signed| signed.verify(&keys.signing.public())).transpose()?)

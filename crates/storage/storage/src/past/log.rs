@@ -1,4 +1,6 @@
 //! Lists the runs and commits that have changed a vault's objects, so that its owner can find the state before a mistake.
+//!
+//! A run is one backup of a folder. It takes many commits, which the log shows as one entry.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;

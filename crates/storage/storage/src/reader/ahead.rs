@@ -1,7 +1,8 @@
 //! Decides how far a stream reads ahead. No I/O.
 //!
-//! Distant holders fill a line only if many requests are under way. But the vault pays for each of them, also if the
-//! stream is then dropped. So a stream gets more only while its bytes are taken quickly.
+//! A stream fetches its object in windows, each of which is a run of blocks. Distant holders use the whole bandwidth
+//! only if many windows are under way. But the vault pays for each window, also if the stream is then dropped. So a
+//! stream reads further ahead only while its consumer takes the windows quickly.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

@@ -35,8 +35,8 @@ impl Fetch {
 }
 
 impl Drop for Fetch {
-    /// A read is counted for its holder's receipt when it ends. An aborted task ends only later, when a command may have
-    /// sent its last receipts.
+    /// Drops the read at once, which counts its bytes for the holder's receipt. Aborting the task would drop it only
+    /// later, when a command may have sent its last receipts already.
     fn drop(&mut self) {
         *self.read.lock() = None;
     }

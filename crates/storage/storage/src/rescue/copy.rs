@@ -64,7 +64,8 @@ pub(super) async fn copy_all(old: &Arc<Vault>, new: &Arc<Vault>, progress: Progr
     Ok(done)
 }
 
-/// Gives no content for an object that the new vault has, since a backup may have replaced it there meanwhile.
+/// Fetches an object of the old vault, unless the new vault has one of that name. That one is not overwritten, since a
+/// backup into the new vault may have written it meanwhile.
 async fn fetch(old: Arc<Vault>, new: Arc<Vault>, entry: Entry) -> Result<(Entry, Option<Missing>)> {
     if new.object(&entry.name).await?.is_some() {
         return Ok((entry, None));

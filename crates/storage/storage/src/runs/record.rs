@@ -151,8 +151,10 @@ impl Run {
     }
 }
 
-/// The commit to which a restore goes back, so that it has none of these `runs` by half. It is `None` if all have
-/// finished, or if going back would be worse. The vault has all data from the Unix time `earliest_time` on.
+/// The commit to which a restore goes back, so that it shows none of these `runs` half done. It is `None` if all have
+/// finished, or if going back would be worse: the folder had no finished backup then, the data of that state may be
+/// gone, or another folder's finished backup would be lost. The vault has all data from the Unix time `earliest_time`
+/// on.
 pub(crate) fn last_whole_commit(runs: &[Run], earliest_time: u64) -> Option<u64> {
     let first = runs.iter().filter(|run| !run.is_finished).min_by_key(|run| run.whole_at_commit)?;
     // Half of a first backup is better than none.

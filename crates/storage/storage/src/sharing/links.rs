@@ -155,7 +155,8 @@ async fn store_and_open(
         downloads: terms.downloads,
         lifetime: terms.lifetime,
     };
-    // The indexer hears of the link before the journal does. So a copy that it does not know can always be removed.
+    // The indexer hears of the link before the copy is committed. So a committed copy that the indexer does not know is
+    // never that of a link in the making, and can always be removed.
     let status: LinkStatus = post_to_indexer(vault, "/links", &link).await?;
     let id = link.id(vault.id);
     if let Err(failure) = vault.commit(&slices, &[Change::Put(copy_name(id), object)]).await {

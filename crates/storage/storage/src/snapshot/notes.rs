@@ -1,4 +1,7 @@
 //! What the cache knows of snapshots: how much has happened since the last, and how far the next has come.
+//!
+//! A snapshot is a run of commits that state the whole vault again, and its base is the last commit before them. The
+//! table `replayed` has the number of records that each later commit changes, which a new machine would have to replay.
 
 use iono_database::integer;
 use iono_storage_api::ServiceError;
@@ -10,7 +13,8 @@ use crate::index::Index;
 
 /// What a new machine has to read, as far as this one knows.
 pub(super) async fn replay(index: &Index) -> Result<Replay, ServiceError> {
-    // The table has commits from before the base only if they came after the news of the snapshot.
+    // `note_snapshot` deletes the rows of `replayed` up to the base. The table has such rows only if this machine has
+    // applied those commits after it learnt of the snapshot, and they are subtracted here.
     let query = sqlx::query_as(
         "SELECT base, replayed_records - (SELECT COALESCE(SUM(records), 0) FROM replayed WHERE number <= base)
          FROM totals, (SELECT COALESCE(MAX(base), 0) AS base FROM snapshot)",

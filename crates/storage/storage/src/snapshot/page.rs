@@ -1,4 +1,7 @@
 //! Works out the next commit of a snapshot. It goes through the slices by their roots, and then the objects by name.
+//!
+//! A snapshot states the whole vault again, so that a new machine need not read earlier commits. Each of its commits is
+//! a page.
 
 use futures::TryStreamExt as _;
 use iono_storage_api::ServiceError;
