@@ -3,6 +3,9 @@
 //!
 //! [`iono_storage_rules::holders::audit`] says when an audit is due and what its result is worth. [`attempt`] has the
 //! checks themselves.
+//!
+//! An audit's *questions* are its random choices of pieces, blocks and a commit. An unanswered audit is repeated with
+//! the same questions, so that a holder cannot stay silent until it is asked only for what it has kept.
 
 mod absence;
 mod attempt;
@@ -85,7 +88,8 @@ struct Believed {
 pub(crate) struct Basis {
     /// The end of the indexer's journal.
     pub(crate) head: Head,
-    /// See [`Commits::clearings`](crate::index::commits::Commits::clearings).
+    /// How often the index had been cleared when the round began. If that number changes during an audit, the audit's
+    /// result is dropped.
     pub(crate) clearings: u64,
 }
 
@@ -111,6 +115,7 @@ async fn visit(
     Basis { head, clearings }: Basis,
     is_audit_round: bool,
 ) -> Result<Visit, ServiceError> {
+    // Bring the holder's journal up to date, and note whether it has forked from the indexer's.
     let holder = vault.members.holder(provider)?;
     let member = vault.members.get(provider).unwrap_or_default();
     let exchanged = journal::exchange(vault, &holder, state.head, head).await;
@@ -139,6 +144,9 @@ async fn visit(
         vault.index.unused.check_all_again();
         return Ok(Visit::without_audit(provider, push));
     }
+
+    // A holder that has lost its disk takes the vault again at its present prices. If it were still paid the old
+    // prices, it would call the vault unpaid for good.
     if terms::has_raised_prices(&member, state.prices) && vault.index.copies.bytes_at(provider).await? == 0 {
         vault.members.update(provider, |member| terms::take_anew(member, state.prices)).await?;
     }

@@ -163,7 +163,8 @@ impl<'a> Channels<'a> {
         outcome
     }
 
-    /// Gives notice to the channels of former indexers, and closes all whose notice has ended.
+    /// Gives notice to the channels of former indexers, and closes all whose notice has ended. A notice leaves the
+    /// payee time to redeem its last voucher before the channel can be closed.
     pub(crate) async fn end_old(self, view: &FundView) -> Result<(), ServiceError> {
         let manager = self.vault.parts.sender.address();
         let holders = self.vault.members.providers();

@@ -134,7 +134,8 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let routes = server::with_vault_spans(sharing_routes.merge(api::routes(node)));
     server::serve(config.indexer.listen, &dialer, routes, &daemon.shutdown).await?;
     tracing::info!(manager = %daemon.key.address(), "indexer running");
-    // It reads state before each audit, and follows no logs.
+    // The indexer reads the chain's state before each audit round, and has no follower of logs that would set this
+    // check.
     daemon.follower_check.ok();
     tokio::select! {
         () = wait_for_lost_claim(daemon.store.clone()) => Err(StoreError::ClaimLost.into()),

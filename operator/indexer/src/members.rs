@@ -1,4 +1,7 @@
 //! A vault's holders: their records, in memory and in the database, and the connections to them.
+//!
+//! A *member* is the indexer's record of one holder. Its copies *count* towards the vault's redundancy while its health
+//! is `Healthy` or `Unreachable`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -186,7 +189,8 @@ impl Sources for Members {
             }
         }
         holders.sort_by_cached_key(|(provider, _)| {
-            // Otherwise a holder could hide a piece, and earn by sending it for its repair.
+            // A holder that has failed an audit lately is asked late. Otherwise it could hide a piece, and earn by
+            // sending it for its repair.
             let is_suspect = members[provider].has_failed_an_audit_lately();
             (self.is_failing(*provider), is_suspect, !first.contains(provider), rand::random::<u8>())
         });

@@ -1,4 +1,9 @@
 //! Has the index follow a vault's lock: freed slices are pinned while it lasts, and freed again at its end.
+//!
+//! The owner locks a vault whose keys may be stolen. The thief may have freed slices, which holders would delete after
+//! seven days, so the lock *pins* them: they are in use again. The lock is a flag in the *record* of the undo time,
+//! which the owner signs with a new *revision* for each change. The index has *followed* a revision once an audit round
+//! has renewed the freed copies for it.
 
 use futures::future::join_all;
 use iono_primitives::ProviderId;
@@ -23,9 +28,10 @@ pub(crate) async fn follow_lock(vault: &Vault, providers: &[ProviderId]) -> Resu
     Ok(())
 }
 
-/// Holders bill freed copies during a lock and for a week after it, also if the indexer has missed all of it. So the rent
-/// of the copies that it knows goes on, and each holder may show those that it has forgotten. Only the owner makes a new
-/// revision, so no holder renews its own time.
+/// Lets the paid days of freed copies begin anew. Holders bill them during a lock and for a week after it, also if the
+/// indexer has missed the whole lock. So the rent goes on for the copies that the index knows, and each holder may
+/// again list those that the index has forgotten. This happens once for each revision, which only the owner can make,
+/// so no holder can renew its own paid days.
 async fn renew_freed_copies(vault: &Vault, revision: u64) -> Result<(), ServiceError> {
     for provider in vault.members.providers() {
         vault.members.update(provider, |member| member.notes.freed_checked_commit = 0).await?;

@@ -1,4 +1,7 @@
 //! What a vault's rounds and its owner's requests tell each other.
+//!
+//! A *registration* is the owner's request that gives the indexer the vault's descriptor, for the first time or again.
+//! Each starts an audit round, and the vault is *settled* once that round has audited the holders.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
@@ -10,7 +13,7 @@ use tokio::sync::Notify;
 pub(crate) struct Progress {
     /// Counts the vault's registrations. The start of the indexer is the first.
     registration: AtomicU64,
-    /// The registration after which the last audit round began that got as far as its audits.
+    /// The value that `registration` had at the beginning of the last round that has audited the holders.
     settled_registration: AtomicU64,
     registered_at: Mutex<Instant>,
     /// What the rounds could not do, for the owner to see.

@@ -96,6 +96,7 @@ impl Rounds {
             return outcome;
         }
 
+        // Find out which holders answer, and bring the index up to date with the journal and the undo time.
         let were_silent = vault.members.providers_where(|member| member.is_silent);
         let mut states = self.send_heartbeats(view.as_ref()).await?;
         let head = match managed.journal.current_head().await {
@@ -111,6 +112,8 @@ impl Rounds {
         if let Some(view) = &view {
             outcome = outcome.and(self.follow_undo_time(&mut states, view.now).await);
         }
+
+        // Give the holders their missing commits, and audit those that are due.
         let visits = audit::visit_all(vault, &states, basis, is_audit_round).await?;
         if visits.iter().any(Visit::has_answered_audit) && vault.index.undo.time().await?.is_locked {
             outcome = outcome.and(vault.index.pins.want_restorable(vault.descriptor().replicas).await);

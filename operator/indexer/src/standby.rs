@@ -24,7 +24,8 @@ pub(crate) async fn prevent_takeover(vault: &Vault, view: &FundView) -> Result<(
     if !is_takeover_near(fund_after_ping.take_over_at, view.now) {
         return Ok(());
     }
-    // The standby has asked for rent, and only a payment on the chain answers that.
+    // The ping has not put the takeover off, so the standby has asked for rent. Only a payment on the chain answers
+    // that, and redeeming one holder's voucher is such a payment.
     for (provider, member) in vault.members.all() {
         let channel = view.channel(&channels.holder_key(provider, &member.account));
         if channel.is_some_and(|channel| !channel.closed && channel.paid < member.account.signed) {

@@ -72,7 +72,8 @@ async fn release_copy(
     is_temporary: bool,
 ) -> Result<(), ServiceError> {
     let Ok(holder) = vault.members.holder(provider) else { return Ok(()) };
-    // The index comes first. Otherwise the copy would count as lost if only the holder's answer is.
+    // The index notes the release before the holder is told. Otherwise, if the holder releases the copy and its answer
+    // does not arrive, the next audit would count the copy as lost.
     if !is_temporary {
         vault.index.unused.note_released(provider, root).await?;
     }

@@ -1,4 +1,8 @@
 //! Enforces a vault's undo time, and keeps its record at all holders, where the next indexer finds it.
+//!
+//! The *undo time* says for how long removed data is kept. The owner signs it in a *record*, which also says whether
+//! the vault is locked. A lock refuses all commits, and *pins* the freed slices, so that holders do not delete them.
+//! With an undo time above seven days, a commit may free a slice only after a *notice* of it has waited long enough.
 
 use futures::future::join_all;
 use iono_primitives::ProviderId;
@@ -92,8 +96,8 @@ pub(crate) async fn admit_page(vault: &Vault, page: &[Signed<Commit>]) -> Result
     Ok(())
 }
 
-/// Fails with [`Code::Forbidden`] if the commit adds what the journal has freed. A thief could otherwise give a freed
-/// slice a false record, in whose place no lock could pin the true one.
+/// Fails with [`Code::Forbidden`] if the commit adds what the journal has freed. A thief could otherwise add a freed
+/// slice again with a false list of its pieces. A lock could then not pin the true slice, whose root would be taken.
 async fn refuse_freed(vault: &Vault, commit: &Commit) -> Result<(), ServiceError> {
     for slice in vault.index.commits.new_slices(commit).await? {
         if vault.index.pins.overlaps_freed(&slice).await? {

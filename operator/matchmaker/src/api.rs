@@ -1,5 +1,8 @@
 //! HTTP interface of an operator: receives other operators' shares and shows the state of every task. It is
 //! public, so a share is only accepted for its signature.
+//!
+//! A *share* is one operator's signature of the results of a *task*, which is the ranking of the orders whose bidding
+//! closes in one block. The *root* is the hash of those results.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

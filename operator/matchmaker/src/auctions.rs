@@ -1,5 +1,8 @@
 //! Words and bids of the orders that are not final, derived from the order book's logs. Operators rank these bids,
 //! and matches are checked against them. Only the logs are stored.
+//!
+//! An order has a fixed number of *slots* for bids. A bid's slot follows from the order and the provider, and a later
+//! bid in the same slot replaces the earlier one. The order's `occupancy` has a bit for each slot in use.
 
 use std::collections::BTreeMap;
 

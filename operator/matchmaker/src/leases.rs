@@ -33,7 +33,8 @@ struct Lease {
 impl Lease {
     /// The lease without the blocks above `to`; `None` if one of them created it.
     fn rolled_back(self, to: u64) -> Option<Self> {
-        // The earlier end is not stored. A lease that is due at once is read from the chain's state.
+        // The value of `due` before that change is not stored. So the lease becomes due at once, and the attempt to end
+        // it reads its true end from the chain.
         let due = if self.due_changed > to { Timestamp::EPOCH } else { self.due };
         let done = self.done.filter(|done| *done <= to);
         (self.created <= to).then_some(Self { due, done, ..self })

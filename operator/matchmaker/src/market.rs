@@ -1,5 +1,8 @@
 //! The orders that a matchmaker may have to resolve. They are derived from logs, stored as documents, and rolled back
 //! after a re-org.
+//!
+//! An order's *seed* is the random number that decides its match. It is the hash of the block after the close of
+//! bidding, or comes from the drand network, in which case a matchmaker has to submit it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

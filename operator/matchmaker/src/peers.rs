@@ -1,4 +1,7 @@
 //! Sends shares to other operators, which authenticate them by their signature.
+//!
+//! A *share* is this operator's signature of the *root*, the hash of its ranking of a block's orders. It goes to the
+//! *aggregator*, the operator whose turn it is to collect the shares and submit the matches.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Reads chain data that is not in the logs: the anchor of a closing block and the weights of a matching policy.
+//!
+//! A *closing block* is the one in which an order's bidding closes. Its *anchor* is that block's hash and the seed of
+//! the next block, on which the ranking of the bids depends.
 
 use std::collections::BTreeMap;
 

@@ -55,7 +55,8 @@ impl StakeSync {
         let counted = stakes.stakeOf(operator).call().await?.counted;
         let synced = self.store.document(LAST_SYNCED.0, LAST_SYNCED.1).await?;
         let synced: Option<U256> = synced.as_ref().map(Document::parse).transpose()?;
-        // Without a document the operator's weight shows it, which is at least the stake of the last `sync`.
+        // If no `sync` is stored, the operator's weight in the next era stands in for it. That weight is at least the
+        // stake of the last `sync`, so a stake above it needs another.
         let era = registry.currentEra().call().await?;
         let weight = registry.weightAt(operator, era + U256::ONE).call().await?.weight;
         if synced == Some(counted) || (synced.is_none() && weight >= counted) {

@@ -1,5 +1,8 @@
 //! The matchmaker's state and running tasks: orders to resolve, leases to end, seeds to submit, wrong matches to
 //! challenge, and the operator's work in the quorum.
+//!
+//! A delay in *standard blocks* stands for a time. On a fast chain, `BlockScale` multiplies it to get the number of
+//! real blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

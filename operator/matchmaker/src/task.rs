@@ -1,4 +1,9 @@
 //! One task of the quorum: matching the orders of a closing block and a set.
+//!
+//! The orders are those whose bidding closes in one block, and the *set* is the operators of one era. Each operator
+//! ranks the bids, and sends its *share*, a signature of the results, to the *aggregator*. The operators take turns in
+//! that role, which submits the matches in batches. Delays count in *standard blocks*, which `BlockScale` multiplies on
+//! a fast chain.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,6 @@
 //! The chain's state at one head as an operator needs it: tasks that are due, and their orders.
+//!
+//! A *task* is the ranking of all orders whose bidding closes in one block, by the operators of one era.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
 //! Finds out who has sent a private request. Only the function's owner and the other nodes may send one.
+//!
+//! A *token* is the sender's signature of a digest that names this version and this provider, so it is of no use at any
+//! other node.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -107,6 +107,8 @@ impl Accounts {
         Ok(admission)
     }
 
+    /// Whether the caller's key has paid this version's *key fee*, which covers the gas of a settlement, or may call on
+    /// the small credit that all keys without that fee share.
     async fn has_fee_or_credit(&self, account: Account, budget: &Budget) -> Result<bool> {
         if !budget.owes_key_fee {
             self.credit.lock().note_fee_paid(&account);
@@ -127,8 +129,8 @@ impl Accounts {
     fn admit(&self, call: &Call, budget: &Budget, source: Source) -> Result<Admission, AdmissionError> {
         let state = self.version.state();
 
-        // An ending call is counted before it ceases to be open. The totals are read under this lock, so such a
-        // call is in at least one of the two.
+        // A call that ends is first added to the totals, and then ceases to be open. The totals are read under this
+        // lock, so the decision sees such a call in the totals, among the open calls, or in both, and never misses it.
         let mut open_calls = self.open_calls.lock();
         let application = Application {
             source,

@@ -1,4 +1,7 @@
-//! What all members of one provider share.
+//! What all members of one provider share. A *member* is this provider as a node of one version of a function.
+//!
+//! The *feed* has the recent events of `FunctionBook`. On a fast chain it *rests* while the contract has no new log,
+//! and reads no blocks. So a task that needs a new block has to end the rest.
 
 use std::net::IpAddr;
 use std::num::NonZeroU32;
@@ -27,8 +30,8 @@ use crate::workload::Workloads;
 pub(crate) const MAX_REVEALS: usize = 1_024;
 /// How many unknown budgets one IP address may make the provider read from the chain in a second.
 const BUDGET_READS_PER_SECOND: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
-/// Oldest head whose state is still asked for. Nodes that are no archives keep the state of 128 blocks, which are 25
-/// seconds on the fastest chains.
+/// The greatest age of a head at which state is still read. An RPC that is no archive keeps the state of 128 blocks,
+/// which are 25 seconds on the fastest chains.
 const MAX_STATE_AGE: Duration = Duration::from_secs(15);
 /// How long a read of state waits for a newer head. During an outage it then fails as any other request does.
 const NEW_HEAD_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,6 +1,10 @@
 //! Applies a database's writes in the chain's order, whether their calls get a report or not (SS-4).
 //!
 //! A write is a request on the chain. Its nonce is a hash over all earlier writes, so a missing log or a re-org shows.
+//!
+//! The database lives in the *runner*, the program in this node's lease. Its *position* names the last write that it
+//! has applied. A *checkpoint* is a copy of the database at one position, from which a node can go on instead of
+//! replaying all writes.
 
 use std::sync::Arc;
 use std::time::Duration;

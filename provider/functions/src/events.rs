@@ -190,7 +190,8 @@ impl EventFollower {
     fn receive_posted(&self, posted: &Posted) {
         let Ok(messages) = postcard::from_bytes::<Vec<Signed>>(&posted.messages) else { return };
         for message in messages.into_iter().take(MAX_POSTED_MESSAGES) {
-            // Anybody can post, so these messages use this node's own room and never a peer's.
+            // A *post* carries a round's messages through the chain. Anybody can send one, so its messages count
+            // against this node's own share of the round's inbox, and cannot crowd out a peer's.
             self.rounds.receive(self.version.me, posted.call, Packet::Message(message));
         }
     }

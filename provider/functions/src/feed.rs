@@ -131,7 +131,8 @@ impl Feed {
         // The future that opens a store is not `Send`.
         let open = || Handle::current().block_on(iono_database::connect("sqlite::memory:", "functions"));
         let store = tokio::task::spawn_blocking(open).await??;
-        // With the events named, the request that it shares with the host's follower still leaves others out.
+        // The feed shares its requests for logs with the host's follower. Naming the events keeps those requests
+        // filtered by event.
         let events = Event::SELECTORS.iter().map(B256::from).collect();
         let selection = LogSelection::all_of(vec![book]).only(events);
         let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, selection).await?;

@@ -137,6 +137,9 @@ impl Joiner {
         let workload = workload?;
 
         let unreachable = |error| Obstacle::Waiting(format!("waits for its runner: {error}"));
+
+        // A later version can replace the code in this lease, so the runner keeps this version's code only while it is
+        // needed.
         if replaceable_code(definition).is_some() {
             let state = self.version.state();
             match state.ends_at() {
@@ -146,6 +149,8 @@ impl Joiner {
                 Some(_) => return Err(Obstacle::Refusal("the version has ended".to_owned())),
             }
         }
+
+        // Find out what the runner lacks, and fetch those files from the peers.
         let runner_status = workload.runner.status().await.map_err(unreachable)?;
         self.readiness.change_status(|status| {
             status.missing = runner_status.missing.clone();

@@ -1,6 +1,9 @@
 //! Starts triggers no faster than a lease's limit of outbound requests lets them succeed (SS-11).
 //!
 //! Nobody knows how many requests a call will make, so the node expects as many as the recent calls have made.
+//!
+//! The *gate* enforces that limit, and refuses the requests beyond it. A trigger sets its expected requests aside
+//! before it starts. One that fails because other calls have used up the limit is repeated alone.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,7 +13,8 @@ use parking_lot::Mutex;
 
 /// After this time, a request no longer counts against the limit.
 const LIMIT_PERIOD: Duration = Duration::from_secs(60);
-/// How long the requests of one call are expected of the next ones. It outlasts a wait for the limit.
+/// For how long the highest number of requests by one call is expected of the next calls. It is longer than
+/// [`LIMIT_PERIOD`], so that the number is still known after a wait for the limit.
 const PEAK_LIFE: Duration = Duration::from_secs(150);
 
 /// Divides what a gate allows among the triggers of a lease.
@@ -97,7 +101,8 @@ impl Share {
         })
     }
 
-    /// Keeps other triggers from starting until their requests no longer count and `run` has ended.
+    /// Waits a minute, until earlier requests no longer count against the limit, and then awaits `run`. No other
+    /// trigger starts in all that time.
     pub(crate) async fn run_alone<T>(&self, run: impl Future<Output = T>) -> T {
         let _alone = self.pacer.repetition.lock().await;
         tokio::time::sleep(LIMIT_PERIOD).await;

@@ -1,4 +1,8 @@
 //! The rounds of one version. This file starts them and routes packets to them; [`driver`] runs each.
+//!
+//! In a *round*, the nodes run one call and agree on its result. A call is a *request* on the chain, a *signed* call
+//! over HTTP, or a *trigger* that the nodes start themselves. A *reveal* is the message in which a node shows the
+//! answer to which it has committed. It is stored, so that a restarted node does not reveal a second one.
 
 mod compute;
 mod delivery;

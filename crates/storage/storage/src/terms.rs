@@ -42,11 +42,12 @@ pub(crate) struct CurrentTerms {
     writable: Mutex<Option<Writable>>,
 }
 
-/// Where the indexer last wanted new slices.
+/// The providers to which new slices should be uploaded, by the indexer's last answer.
 #[derive(Clone)]
 struct Writable {
     providers: Vec<ProviderId>,
-    /// Whether the terms were read again since. Only a write then asks the indexer, so that no read waits for it.
+    /// Whether the terms were read again after that answer. The next write then asks the indexer anew. The reload
+    /// itself does not ask, so that no read waits for the indexer.
     is_outdated: bool,
 }
 
@@ -94,7 +95,8 @@ impl CurrentTerms {
         }
         match self.indexer_state().await {
             Ok(state) => Ok(writable_providers(&state)),
-            // An upload goes on with the holders that it knows, since the indexer may be back for its commit.
+            // The upload goes on with the providers of the last answer. It needs the indexer only for its commit, and
+            // the indexer may be back by then.
             Err(error) => {
                 self.set_writable_outdated(false);
                 known.map(|known| known.providers).ok_or_else(|| self.indexer_failure(error))

@@ -1,4 +1,9 @@
 //! Sets and shows for how long a vault keeps removed data. [`iono_storage_rules::undo`] says how that works.
+//!
+//! That time is the *undo time*. The owner signs it in a *record*, which the indexer and the holders keep, and which
+//! also says whether the vault is locked. Holders keep a freed slice for seven days. With a longer undo time, a writer
+//! does not free an unused slice at once: it gives the indexer a *notice*, and frees the slice when that is due. The
+//! *marker* is a hidden object that tells writers to work in this way.
 
 pub(crate) mod notices;
 
@@ -45,7 +50,8 @@ impl UndoStatus {
     /// Whether an undo time of so many days could give up data that the vault keeps now.
     #[must_use]
     pub fn loses_data_with(&self, days: u16) -> bool {
-        // A small file shares its slice with others, so it can be read from the past although no slice is unused.
+        // `kept_bytes` counts only slices that no object uses. A removed small file can share its slice with files in
+        // use, so earlier states can have data to lose even if `kept_bytes` is zero.
         let has_older_states = self.reach_seconds > u64::from(days) * DAY;
         days < self.days && (self.kept_bytes > 0 || has_older_states)
     }
@@ -113,8 +119,9 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
     })
 }
 
-/// What the owner is told if data that is in use is on its way to deletion. The thief of a credential would do that to
-/// let the undo time pass while all objects still seem to be there.
+/// The warning for the owner if the vault is locked, its marker is gone, or slices in use are on their way to deletion.
+/// The thief of a credential would mark such slices, to let the undo time pass while all objects still seem to be
+/// there.
 pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
     let query = sqlx::query_scalar("SELECT COUNT(*) FROM slices WHERE is_freed = 1 AND used > 0");
     let mut endangered: u64 = query.fetch_one(&vault.index().pool).await.map_err(ServiceError::from)?;
@@ -130,7 +137,7 @@ pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
                 time.days
             )));
         }
-        // The status names an indexer that does not answer.
+        // A failure is ignored here, since the status reports an indexer that does not answer.
         endangered += notices::count_false(vault).await.unwrap_or(0);
     }
     Ok((endangered > 0).then(|| marked_for_deletion(endangered)))
@@ -151,7 +158,8 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
     require_unlocked(time(vault).await)?;
     require_capable_indexers(&vault.journal.holders, &vault.terms.descriptor()).await?;
     let signed = sign(vault, access, |present| with_days(present, days, Timestamp::now())).await?;
-    // In this order, an interruption leaves no writer freeing what the indexer refuses to free.
+    // The marker is there whenever the indexer has a record that needs notices: it is set first, and removed last.
+    // Otherwise an interruption would leave writers making commits that the indexer refuses.
     if needs_notices(signed.time) {
         set_marker(vault).await?;
         publish(vault, &signed).await?;
@@ -162,8 +170,8 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
     }
 }
 
-/// Gives a vault that has never had data or an undo time the days of a new one, if its indexer and holders know how.
-/// Returns false if they do not.
+/// Sets the undo time of a new vault, which is one that has never had data or a record. Any other vault stays as it is.
+/// Returns false only if a new vault's indexer or too many of its holders do not know undo times.
 pub(crate) async fn set_days_if_new(vault: &Vault, access: &Access, days: u16) -> Result<bool> {
     let had_data = sqlx::query("SELECT 1 FROM slices LIMIT 1").fetch_optional(&vault.index().pool).await;
     if had_data.map_err(ServiceError::from)?.is_some() {
@@ -232,7 +240,8 @@ async fn give_to_holders(vault: &Vault, signed: &SignedUndoTime) {
     join_all(requests).await;
 }
 
-/// The vault's record with a change. It fails unless most holders can keep to it.
+/// Applies a change to the latest record, and signs the result with the owner's wallet. It fails unless a majority of
+/// the holders answers and knows undo times.
 async fn sign(
     vault: &Vault,
     access: &Access,
@@ -244,7 +253,8 @@ async fn sign(
     if let Some(latest) = survey.latest.filter(|latest| latest.time == time) {
         return Ok(latest);
     }
-    // The revision follows the chain's time, so that it also replaces one at holders that do not answer now.
+    // The revision is at least the chain's time, so that it also exceeds the revision of a record that only silent
+    // holders have.
     time.revision = vault.terms.get().fund.now.as_secs().max(time.revision + 1);
     let holders = &vault.journal.holders;
     time.sign(&access.wallet, vault.id, holders.market.book).or_fail(ErrorKind::Setup, "cannot sign")

@@ -50,7 +50,8 @@ pub struct Vault {
     pub(crate) raised_limit: Mutex<Option<Amount>>,
     /// Whether it was opened with the wallet's key, which alone can raise the daily limit.
     pub(crate) has_wallet: bool,
-    /// When this process has last compared the unused slices with the indexer's notices.
+    /// When this process has last compared the unused slices with the indexer's notices, which are its list of the
+    /// slices that wait for the end of the undo time.
     pub(crate) notices_compared_at: Mutex<Option<Instant>>,
 }
 
@@ -123,7 +124,8 @@ impl Vault {
         })
     }
 
-    /// Signs the last receipts. Call it before the program ends, or holders wait for them.
+    /// Signs the last receipts for downloaded bytes. Call it before the program ends, since holders are paid only for
+    /// bytes that have a receipt.
     pub async fn close(&self) {
         self.journal.holders.send_receipts().await;
     }

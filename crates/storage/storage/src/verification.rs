@@ -1,5 +1,5 @@
-//! Checks without the indexer's word that the holders still have each piece in use. An indexer can tell them to delete
-//! pieces, and the owner then has 30 days to notice.
+//! Checks that the holders still have each piece in use, by comparing their own lists with the journal. The indexer is
+//! not trusted for this: it can tell holders to delete pieces, and the owner then has 30 days to notice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -37,9 +37,9 @@ pub(crate) enum Effort {
 struct Finding {
     /// The slices that lack copies.
     incomplete: BTreeSet<ShortRoot>,
-    /// The present holders that gave no whole list.
+    /// The vault's current holders that gave no whole list.
     unheard: BTreeSet<ProviderId>,
-    /// Whether those could have all missing copies.
+    /// Whether the holders in `unheard` could have all missing copies.
     is_explained_by_silence: bool,
     weakest: Option<Copies>,
 }

@@ -60,7 +60,8 @@ impl Condition {
     }
 }
 
-/// Why a write failed. Only after `Failed` can it still appear.
+/// Why a write failed. After `Failed` its changes may still have entered the journal; after any other error they have
+/// not.
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
     /// The first condition that does not hold.
@@ -163,7 +164,9 @@ impl Write {
         self.is_divisible = true;
     }
 
-    /// Takes the second half of a divisible write whose tails are placed.
+    /// Splits off the second half of the changes and edits as a write of its own. Returns `None` if the write allows no
+    /// division, or is too short for it. Call it after [`Write::place_tails`], since a tail names its change by
+    /// position.
     pub(crate) fn split_off_half(&mut self) -> Option<Self> {
         let kept_steps = (self.changes.len() + self.edits.len()) / 2;
         if !self.is_divisible || kept_steps == 0 {

@@ -1,4 +1,8 @@
 //! Writes many objects, one after another, with few commits.
+//!
+//! A long upload now and then commits its slices as a hidden object, a *checkpoint*, from which it can continue after
+//! an interruption. An object with too many slices for one commit lists most of them in further hidden objects, its
+//! *continuations*. A *tail* is the end of an object that is too short for a slice of its own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,7 +32,8 @@ const BATCH_TAIL_BYTES: usize = 15 << 20;
 pub(crate) const BATCH_HEADER_BYTES: usize = 1 << 20;
 /// A program that is killed loses about this much of its work.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(15);
-/// A checkpoint adds at least this part of the bytes before it, so that an object of 1 TiB has under a thousand.
+/// A checkpoint that is due by time has to add at least 1/100 of the object's bytes so far, so that an object of 1 TiB
+/// has under a thousand checkpoints.
 const MIN_CHECKPOINT_PART: u64 = 100;
 /// So many slices always get a checkpoint. They are half of the 16 GiB that a holder takes without a commit.
 pub(crate) const MAX_UNCOMMITTED_SLICES: usize = 512;
@@ -147,6 +152,8 @@ impl Writer {
             if resumed_bytes + bytes > vault.stager.max_object_bytes() {
                 return Err(WriteError::TooLarge(TOO_LARGE));
             }
+
+            // A checkpoint commits the slices since the last one, which are the "uncut" ones.
             let is_stopped = stop.is_cancelled();
             let is_due =
                 is_checkpoint_due(checkpoint_at.elapsed(), staging.uncut_bytes(), resumed_bytes + bytes);
@@ -178,15 +185,17 @@ impl Writer {
             let first_checkpoint = checkpoints.remove(0);
             Box::pin(self.commit_large_object(name, staged, continuations, first_checkpoint)).await?;
         }
-        // The object comes first, or its slices would be freed.
+        // The checkpoints are deleted after the object is added. In the other order, their slices would be unused and
+        // get freed.
         for checkpoint in checkpoints {
             self.delete(checkpoint).await?;
         }
         Ok(Taken { bytes, hash: Some(hash) })
     }
 
-    /// Commits an object after its continuations. These are kept for it only while the upload's first checkpoint exists.
-    /// That goes with the same commit, so that no later upload takes the object's anchor for its own.
+    /// Commits an object's continuations, and then the object. Until the object exists, only the upload's first
+    /// checkpoint keeps the continuations from being removed as leftovers. The object's commit deletes that checkpoint,
+    /// so that no later upload resumes from it and takes the same first slice, the *anchor*, for its own.
     async fn commit_large_object(
         &mut self,
         name: ObjectName,

@@ -1,4 +1,7 @@
 //! What the owner of a fund states about its vault. Holders and indexers learn the vault's key from it.
+//!
+//! A `book` is the chain's id and the address of `UsageBook`. Each signature covers both, so it is valid in one market
+//! only.
 
 use alloy_primitives::{Address, B256, Bytes, Signature};
 use alloy_signer::SignerSync as _;
@@ -104,7 +107,8 @@ impl Descriptor {
         self.needed_holders() + if self.is_coded { 1 } else { 2 }
     }
 
-    /// The fewest holders that have to sync a commit. It is a majority of the wanted holders; with stand-ins, more have to.
+    /// The fewest holders that have to sync a commit: a majority of the wanted holders, and at least `replicas`. While
+    /// the vault has further holders that stand in for failing ones, a commit can need more.
     #[must_use]
     pub fn write_quorum(&self) -> usize {
         let majority = self.wanted_holders() / 2 + 1;

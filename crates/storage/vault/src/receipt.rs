@@ -18,7 +18,8 @@ pub const MAX_CLOCK_SKEW: Duration = Duration::from_hours(1);
 /// The number of low bits of a session that are random.
 const RANDOM_BITS: u32 = 24;
 
-/// A count of bytes that the vault or its indexer signs. A later one of the same session replaces it.
+/// A count of bytes that the vault or its indexer signs. A *session* is about ten minutes of one reader's downloads.
+/// Each receipt states the session's total so far, and so replaces the earlier ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// The vault whose pieces were read.

@@ -26,7 +26,8 @@ pub struct Slice {
     pub piece: Piece,
     /// The shards of a coded slice. A replicated one has none.
     pub shards: Vec<Piece>,
-    /// The providers that took it first: one for each replica, or for each shard in their order.
+    /// The ids of the providers to which the slice was uploaded: one for each replica, or for each shard in their
+    /// order. Repairs may have moved the pieces since.
     pub holders: Vec<u32>,
     /// Whether the indexer may delete it, as it does with a link's copy.
     pub is_temporary: bool,
@@ -39,7 +40,7 @@ impl Slice {
         if self.shards.is_empty() { std::slice::from_ref(&self.piece) } else { &self.shards }
     }
 
-    /// The providers that took one of [`Slice::pieces`] first.
+    /// The providers to which the piece with this number in [`Slice::pieces`] was uploaded.
     #[must_use]
     pub fn holders_of(&self, number: usize) -> &[u32] {
         if self.shards.is_empty() {
@@ -101,8 +102,8 @@ pub fn columns_of(range: &Range<u32>) -> Range<u32> {
     range.start / COLUMN_BYTES * COLUMN_BYTES..range.end.next_multiple_of(COLUMN_BYTES)
 }
 
-/// Computes columns of one shard from the same columns of six others, which have been verified: the code finds no
-/// damage.
+/// Computes columns of one shard from the same columns of six others. The caller has to verify those first, since
+/// Reed-Solomon decoding does not notice damaged input.
 pub fn restore_shard(number: usize, others: &[(usize, impl AsRef<[u8]>)]) -> Result<Vec<u8>, FormatError> {
     let unusable = |_| FormatError::Invalid("the shards do not fit each other");
     let mut data = Vec::new();

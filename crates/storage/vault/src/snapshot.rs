@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::commit::Head;
 use crate::message::Message;
 
-/// The vault's statement that its journal can be read from the middle. It signs that once `end` is acknowledged.
+/// The vault's statement that a reader can begin the journal after `base`. The vault signs it once the commit `end` is
+/// acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
     /// The last commit that a reader can do without.
@@ -23,8 +24,8 @@ impl Message for Snapshot {
     const CONTEXT: &str = "ionosphere vault snapshot 1";
 }
 
-/// The vault's statement that it has given up the commits after one. Their snapshots keep a valid signature, so only
-/// this tells them from those of the journal that goes on.
+/// The vault's statement that it has given up all commits after `last_kept`. A snapshot among those commits keeps its
+/// valid signature, so only this statement tells it from a snapshot of the journal that goes on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rollback {
     /// The number of the last commit that stays.

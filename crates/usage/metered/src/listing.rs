@@ -1,4 +1,5 @@
-//! Whether a provider names its holder or its exit as that is now. Customers find neither in any other way.
+//! Checks that a provider's configuration has the present key and address of its holder or its exit. Customers find
+//! these daemons only by asking the provider.
 
 use std::time::Duration;
 

@@ -20,7 +20,8 @@ use url::Url;
 use crate::fund::FundView;
 use crate::peer::Dialer;
 
-/// The reference price in a market without the contract `NominalPrice`. It is ten dollars, with which that begins.
+/// The reference price of a terabyte in a market without the contract `NominalPrice`. It is ten dollars, the price with
+/// which that contract begins.
 const FIRST_PRICE: Price = Price(1_000_000_000);
 /// The number by which `NominalPrice` knows stored bytes.
 const STORAGE_RESOURCE: u8 = 0;
@@ -114,7 +115,8 @@ impl Market {
 
     /// Reads a fund with its channels, its token, and the chain's time.
     pub async fn fund(&self, id: B256) -> Result<FundView> {
-        // A redemption lowers the fund's balance, and raises what a channel has paid.
+        // All reads go to one block. Redeeming a voucher changes both the fund and a channel, so reads from two blocks
+        // might not fit each other.
         let transactor = self.transactor().await?.snapshot().await?;
         let usage = UsageBook::of(&transactor)?;
         let (fund, channels) = tokio::try_join!(usage.fund(id), usage.channels(id))?;

@@ -55,7 +55,7 @@ pub struct ServiceError {
     pub message: String,
 }
 
-/// The released name of [`ServiceError`].
+/// Another name of [`ServiceError`], under which earlier releases exported it.
 pub type Refusal = ServiceError;
 
 impl ServiceError {

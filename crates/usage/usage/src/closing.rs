@@ -1,4 +1,7 @@
 //! Ends a fund. Each run begins with the chain's state, so it can be interrupted and repeated.
+//!
+//! The owner cannot close a channel at once. It first gives *notice*, which starts a period in which the payee can
+//! still redeem its vouchers. A run after that period closes the channel, and withdraws what is left.
 
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,8 @@ use iono_vpn_protocol::wire::MTU;
 
 use crate::profile::{Protocol, Tunnel};
 
-/// The least MTU that IPv6 allows. Its packets fit into a line of 1,360 bytes.
+/// The smallest MTU that IPv6 allows. With the tunnel's headers, its packets fit a network link whose own MTU is 1,360
+/// bytes.
 const SAFE_MTU: u16 = 1_280;
 
 /// The choices for a profile. The default works with every client.

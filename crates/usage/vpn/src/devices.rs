@@ -16,7 +16,7 @@ use crate::pass::Pass;
 use crate::profile::{Profile, Protocol, Secret};
 
 const MAX_NAME_CHARS: usize = 64;
-/// The id of the device that `socks` has while it runs.
+/// The id of the device that `iono vpn socks` registers at the exit while it runs.
 pub(crate) const SOCKS_DEVICE: u32 = 0;
 
 /// A device for which this machine has a file.

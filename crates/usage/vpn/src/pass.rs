@@ -1,4 +1,7 @@
 //! A pass of this machine, with its channel and its exit.
+//!
+//! A *pass* is a user's prepaid access to one VPN exit. Its money is in a channel of `UsageBook`, and its key in a
+//! folder on this machine.
 
 use std::time::Duration;
 

@@ -18,8 +18,8 @@ const MAX_STEM_BYTES: usize = 15;
 /// So many bytes fill the 64 characters of a line of PEM.
 const PEM_LINE_BYTES: usize = 48;
 /// The lines with which `wg-quick` lets nothing leave but through the tunnel `%i`, until `wg-quick down`. The rules
-/// outlast an interface that vanishes. WireGuard's own packets have its mark, and the line needs DHCP and IPv6's
-/// discovery of neighbours.
+/// stay even if the interface vanishes. They let through WireGuard's own encrypted packets, which carry its firewall
+/// mark. They also let through DHCP and IPv6's neighbour discovery, without which the machine would lose its network.
 const KILL_SWITCH: &str = "\
     PostUp = nft \"add table inet iono_kill_switch; delete table inet iono_kill_switch; \
         table inet iono_kill_switch { chain output { \

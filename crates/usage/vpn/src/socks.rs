@@ -1,4 +1,7 @@
 //! A SOCKS5 server on this machine that leads to the exit. It is a device of the pass while it runs: SB-9's data channel.
+//!
+//! The server registers at the exit as a Shadowsocks device, and counts the bytes that it relays. With a *verified*
+//! pass it also signs the vouchers that pay the exit, for no more bytes than both ends have counted.
 
 mod counter;
 mod relay;
@@ -46,8 +49,9 @@ pub struct Socks {
 }
 
 impl Socks {
-    /// Creates the channel. With `accept_count`, a verified pass first pays what the exit has counted, as far
-    /// as an honest one can be ahead.
+    /// Binds the local port, and registers this server at the exit as a device. With `accept_count` it goes on from the
+    /// exit's count of bytes if that is higher than its own, so that a verified pass pays the difference. It fails if
+    /// the exit is further ahead than an honest one can be.
     pub async fn start(pass: Pass, listen: SocketAddr, accept_count: bool) -> Result<Self> {
         if !listen.ip().is_loopback() {
             return Err(Error::new(
@@ -99,8 +103,8 @@ impl Socks {
         self.listener.local_addr().or_fail(ErrorKind::Failed, "the server has no address")
     }
 
-    /// Serves until `stop`, and destroys the channel. `tell` gets each reason for which traffic stops, and `None` when it
-    /// flows again. Returns the bytes of this run.
+    /// Serves until `stop`, and then removes its device at the exit. `tell` gets each reason for which traffic stops,
+    /// and `None` when it flows again. Returns the bytes of this run.
     pub async fn serve(self, stop: impl Future<Output = ()>, tell: impl Fn(Option<&str>)) -> Result<u64> {
         let before = self.relay.counter.total();
         let mut connections = JoinSet::new();
@@ -129,7 +133,8 @@ impl Socks {
         ended.map(|()| total - before)
     }
 
-    /// Asks the exit for the pass's state, and signs. It ends only if the count cannot be saved.
+    /// Keeps saving the count, asking the exit for the pass's state, and signing the vouchers of a verified pass. It
+    /// ends only if the count cannot be saved.
     async fn follow(&self, tell: impl Fn(Option<&str>)) -> Result<()> {
         let counter = &self.relay.counter;
         let mut told = None;

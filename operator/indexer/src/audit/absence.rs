@@ -1,8 +1,9 @@
-//! Has a holder that was away show the copies that have become unused since its last audit. It bills them for its whole
-//! absence, since it may not have heard that they are unused.
+//! Checks the unused copies of a holder that was away. A copy is *unused* once a commit has freed it or the indexer has
+//! released it. The holder may not have heard of that, so it bills such copies for its whole absence.
 //!
-//! It could have deleted them instead, and would be paid for nothing. So it proves samples of them, in *pages* of many
-//! copies each. If one sample fails, every page is checked, and the missing copies lose their rent.
+//! The holder could have deleted the copies all the same, and would then be paid for nothing. So it proves samples of
+//! them, in *pages* of many copies each. If one sample fails, every page is checked, and the missing copies lose their
+//! rent.
 
 use alloy::primitives::B256;
 use iono_storage_api::{PAGE_ITEMS, ServiceError};

@@ -17,8 +17,9 @@ use crate::index::unused::UnusedCopy;
 
 /// Time after which no further page of a holder's unused pieces is read.
 const MAX_LISTING_TIME: Duration = Duration::from_secs(420);
-/// A false proof fails no audit here, since a piece can expire while it is listed. But no later audit asks for unused
-/// pieces, so after more pages with one the rest of the list is not believed.
+/// The number of pages that may have a false proof before the rest of the list is ignored. Such a proof fails no audit,
+/// since a piece can expire while it is listed. But no later audit asks for unused pieces, so a holder must not get
+/// many tries.
 const TOLERATED_FAILED_PAGES: u32 = 1;
 /// A holder is believed to have its freed copies when it has proven this many in a row.
 const FREED_PROOFS: u64 = 2 * SAMPLE_PIECES as u64;
@@ -43,8 +44,10 @@ pub(super) async fn check(subject: Subject<'_>) -> Result<AuditResult, ServiceEr
     Ok(result)
 }
 
-/// Follows the commits up to `last_commit`, which the holder has taken since its last audit. Its seven days begin only
-/// then, and it may have copies whose confirmation was lost. Each commit is followed once, so no time is renewed for good.
+/// Accounts for the copies that the commits up to `last_commit` have freed, if the holder has taken those commits since
+/// its last audit. The holder keeps and bills such copies for seven days from when it gets the commit, so their time
+/// begins anew. It may also have copies that the index does not know, since their confirmation was lost. This is done
+/// once for each commit, so that a holder cannot renew the paid days again and again.
 pub(super) async fn follow_freeing(
     subject: Subject<'_>,
     state: &HolderState,

@@ -55,7 +55,8 @@ impl Commits {
         Ok(slices)
     }
 
-    /// See [`CatchUp::may_skip_silent`](iono_storage_rules::journal::CatchUp::may_skip_silent).
+    /// Whether the journal may be read from the holders without those that have long been silent.
+    /// [`CatchUp::may_skip_silent`](iono_storage_rules::journal::CatchUp::may_skip_silent) says when that is allowed.
     pub(crate) async fn may_skip_silent(&self) -> Result<bool, ServiceError> {
         let flag: i64 = sqlx::query_scalar("SELECT may_skip_silent FROM index_vaults WHERE vault = $1")
             .bind(&self.vault[..])
@@ -75,8 +76,9 @@ impl Commits {
         Ok(())
     }
 
-    /// Whether a request has begun the holders' accounts anew. A round may have written its older copies over that, so
-    /// the next one does it again, also after a restart.
+    /// Whether the next round has to reset the holders' accounts, so that their prices and payments are learned anew.
+    /// Catching up with the holders can reset them in the middle of a round, which may then save its older records over
+    /// the reset. So the next round repeats it, also after a restart.
     pub(crate) async fn must_forget_terms(&self) -> Result<bool, ServiceError> {
         let flag: i64 = sqlx::query_scalar("SELECT must_forget_terms FROM index_vaults WHERE vault = $1")
             .bind(&self.vault[..])

@@ -1,4 +1,8 @@
 //! The copies that are in use: which holder has which piece.
+//!
+//! In the table `index_copies`, `kept_until` is 0 while a copy is in use. `number` is that of the commit that brought
+//! the copy, or 0 if a repair or an audit added it. It is negative once a commit has freed the copy. A *root* is the
+//! hash that names a piece, and a holder lists its pieces in pages, sorted by root.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -13,7 +17,8 @@ use sqlx::AnyPool;
 use crate::database;
 
 pub(crate) const LAST_ROOT: B256 = B256::repeat_byte(0xff);
-/// Most copies that are compared with one page. The empty page of a holder that has lost its disk speaks for millions.
+/// The most copies of the index that are compared with one page. A holder that has lost its disk gives one empty page,
+/// which would otherwise be compared with millions of copies at once.
 const MAX_COMPARED_COPIES: usize = 2 * PAGE_ITEMS;
 
 /// A copy of one of a slice's pieces.

@@ -1,4 +1,8 @@
 //! The slices and pieces that are in use, and which of them have too few or too many copies.
+//!
+//! The view `index_health` has a row for each piece, with its `wanted` copies, its `copies` at holders that count, and
+//! its `healthy_copies`. A piece whose `root` equals its `slice` is a replicated slice; any other is a shard. A
+//! *temporary* slice, such as the copy behind a link, may be deleted by the indexer.
 
 use alloy::primitives::B256;
 use iono_storage_api::database::hash;
@@ -53,7 +57,8 @@ impl Pieces {
         Ok(size.map(|size| Piece { root, size: size as u32 }))
     }
 
-    /// Counts the slices of a vault with more than `max_pieces`, and has [`Pieces::count_slices`] answer with that.
+    /// Counts the slices in advance if the vault has more than `max_pieces` pieces. [`Pieces::count_slices`] then
+    /// answers with that count, since counting a large vault takes longer than its owner waits.
     pub(crate) async fn count_ahead_above(&self, max_pieces: i64) -> Result<(), ServiceError> {
         let further_piece = sqlx::query("SELECT 1 FROM index_pieces WHERE vault = $1 LIMIT 1 OFFSET $2")
             .bind(&self.vault[..])
@@ -94,7 +99,8 @@ impl Pieces {
         })
     }
 
-    /// The fewest copies of any piece that has too few, but at least `min_copies`.
+    /// The lowest number of copies among the pieces that need a repair. Pieces with fewer than `min_copies` are left
+    /// out.
     pub(crate) async fn fewest_copies(&self, min_copies: u8) -> Result<Option<u8>, ServiceError> {
         let copies: i64 = sqlx::query_scalar(
             "SELECT COALESCE(MIN(copies), -1) FROM index_health WHERE vault = $1 AND copies < wanted AND copies >= $2",
@@ -136,8 +142,9 @@ impl Pieces {
         Ok(lacking.is_none())
     }
 
-    /// Finds pieces with more copies than they need. A pinned piece has no surplus. A later index would take a released
-    /// copy for a freed one, and end its rent early.
+    /// Finds pieces with more copies than they need. It leaves out pinned pieces, which a commit has freed and the
+    /// vault's lock keeps in use. An index that is later rebuilt from the journal would take a released copy of one for
+    /// a freed copy, and end its rent too early.
     pub(crate) async fn with_surplus(&self) -> Result<Vec<SurplusPiece>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64, i64, i64)> = sqlx::query_as(
             "SELECT root, size, wanted, is_temporary FROM index_health

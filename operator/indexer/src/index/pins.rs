@@ -2,6 +2,10 @@
 //!
 //! A pinned slice has no copy in use at first, and wants none. Audits add the copies that holders list and prove, and
 //! [`Pins::want_restorable`] then has it repaired like any other.
+//!
+//! A thief may have freed slices before the owner locks the vault, and holders would delete them after seven days. So
+//! the lock *pins* all freed slices until it ends. In `index_copies`, a negative `number` marks a freed copy.
+//! `kept_until` is 0 for a copy in use, negative until its last days begin to count, and then the time of its end.
 
 use std::collections::BTreeSet;
 
@@ -23,10 +27,11 @@ const BATCH_SLICES: i64 = 200;
 /// Pinned slices whose copies one statement counts. In SQLite it holds up the writes of all vaults.
 const PAGE_SLICES: i64 = 10_000;
 
-/// What a search of the journal for freed slices has left. Another is needed only when that changes.
+/// The state after the last search of the journal for freed slices. While it stays the same, another search would find
+/// nothing new.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Search {
-    /// See [`Commits::clearings`](super::commits::Commits::clearings).
+    /// How often the index had been [cleared](super::commits::Commits::clearings) and the journal read anew.
     pub(crate) clearings: u64,
     /// The number of freed pieces that are not pinned, since the commits that have added them are trimmed.
     pub(crate) unpinned_pieces: u64,
@@ -146,7 +151,8 @@ impl Pins {
         Ok(writing.commit().await?)
     }
 
-    /// Wants all copies of the pinned slices of which holders have shown enough. `replicas` is the vault's number.
+    /// Has repairs restore each pinned slice of which holders have proven enough pieces to read it. It sets the wanted
+    /// copies: the vault's `replicas` for a replicated slice, and one for each shard.
     pub(crate) async fn want_restorable(&self, replicas: u8) -> Result<(), ServiceError> {
         let mut after = B256::ZERO;
         while after != LAST_ROOT {
@@ -193,8 +199,8 @@ impl Pins {
         Ok(())
     }
 
-    /// Whether holders may have enough of a pinned slice, and have yet to show it. A copy whose time has begun
-    /// does not count: its holder has passed an audit since the lock without listing it.
+    /// Whether a pinned slice may still be restorable from copies that holders have yet to prove. A copy whose seven
+    /// days have begun does not count: its holder has passed an audit since the lock without listing it.
     pub(crate) async fn awaits_holders(&self) -> Result<bool, ServiceError> {
         // SQLite keeps the order of a cross join. Otherwise it would read all copies for each pinned slice.
         let row = sqlx::query(

@@ -1,4 +1,8 @@
 //! Adds slices to the index and frees them, with their pieces and copies.
+//!
+//! The row of a freed copy stays in `index_copies`, since its holder bills it for seven more days. Its `number` becomes
+//! minus that of the freeing commit. Its `kept_until` becomes minus those days in seconds, until an audit lets them
+//! begin.
 
 use alloy::primitives::B256;
 use iono_storage_api::ServiceError;

@@ -1,4 +1,8 @@
 //! The records of a vault's snapshots, and the deletion of the commits that they replace.
+//!
+//! A *snapshot* is a stretch of the journal that states the whole vault again, so a reader does not need the commits up
+//! to its *base*. To *trim* is to delete those commits, and the snapshot at which the journal then begins is its
+//! *origin*. A snapshot becomes the origin only after a delay, the vault's undo time, which runs from its `seen_at`.
 
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
@@ -85,7 +89,8 @@ impl KnownSnapshots {
         Ok(body.map(|body| decode(&body)).transpose()?)
     }
 
-    /// Has the journal begin at the known snapshot with this base, of which only the hash stays.
+    /// Deletes the commits up to `base`, and makes the known snapshot with that base the origin. Of the commit `base`
+    /// only a row with its hash stays, so that the next commit can be checked against it.
     pub(crate) async fn trim(&self, base: Head) -> Result<(), ServiceError> {
         let number = integer(base.number);
         let mut writing = database::write(&self.database).await?;

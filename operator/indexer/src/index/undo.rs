@@ -1,4 +1,7 @@
 //! A vault's undo time, and its notices. [`iono_storage_rules::undo`] says what they are for.
+//!
+//! The *undo time* says for how long removed data is kept. If it is above seven days, a client first gives *notice* of
+//! an unused slice, and may free the slice only when the notice is *due*.
 
 use alloy::primitives::B256;
 use iono_storage_api::database::{hash, integer};
@@ -105,7 +108,8 @@ impl UndoRecords {
         Ok(())
     }
 
-    /// Whether the slice is a lasting one of the vault, and has no notice that is due.
+    /// Whether freeing this slice would break the undo time: the vault has it, it is not temporary, and it has no
+    /// notice that is due.
     pub(crate) async fn lacks_due_notice(&self, slice: B256) -> Result<bool, ServiceError> {
         let row = sqlx::query(
             "SELECT 1 FROM index_pieces WHERE vault = $1 AND slice = $2 AND is_temporary = 0

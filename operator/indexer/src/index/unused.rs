@@ -1,8 +1,10 @@
 //! Copies that nobody needs any more, and that holders keep and bill for a while: for [`RETENTION`] after the vault has
 //! freed them, and for [`GRACE`] after the indexer has released them.
 //!
-//! A row first has minus that time in `kept_until`. [`UnusedCopies::begin_retention`] makes it the chain's time of the
-//! end, and [`UnusedCopies::forget_expired`] removes the row then.
+//! Such a copy stays a row of `index_copies`, whose `kept_until` is 0 while it is in use. When the copy becomes unused,
+//! that column gets minus the seconds for which it is kept. [`UnusedCopies::begin_retention`] replaces this with the
+//! chain's time of the end, and [`UnusedCopies::forget_expired`] removes the row at that time. The column `number` of a
+//! freed copy is minus that of the commit that freed it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -44,7 +46,8 @@ pub(crate) struct UnusedCopies {
     database: AnyPool,
     /// Holders that have shown which unused copies they still keep.
     checked: Mutex<BTreeSet<ProviderId>>,
-    /// A restart forgets them, which gives a holder that stalls one more sample.
+    /// The pages of unused copies that holders were asked to prove and have left unanswered. A restart forgets them,
+    /// which gives a holder that stalls one more sample.
     pub(crate) open_pages: Mutex<OpenPages>,
 }
 
@@ -184,8 +187,8 @@ impl UnusedCopies {
         Ok(())
     }
 
-    /// Looks up a root that a holder lists as unused. It has to be a lasting piece in use, or a freed piece that the
-    /// index does not know at this holder.
+    /// Looks up a root that a holder lists as unused. It has to be a piece that is in use in the vault and not
+    /// temporary, or a freed piece that the index does not know at this holder.
     pub(crate) async fn recognise(
         &self,
         provider: ProviderId,

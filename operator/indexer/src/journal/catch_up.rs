@@ -1,4 +1,8 @@
 //! Takes from the holders the commits that the index lacks.
+//!
+//! The holders' journals can differ. The *origin* of one is the snapshot at which it begins, after its earlier commits
+//! were deleted ("trimmed"). A *fork* has another commit under the same number. A *rollback* is the owner's signed
+//! statement that it has given up the commits after a certain one.
 
 use futures::future::join_all;
 use iono_primitives::ProviderId;
@@ -50,6 +54,8 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), ServiceError> {
 
     undo::learn(vault, sources.iter().filter_map(|source| source.undo_time.clone()).collect()).await?;
 
+    // If the index ends with a commit that reached no holder and whose pieces are gone, it begins anew without that
+    // commit.
     let heads_by_provider = sources.iter().map(|source| (source.provider, source.head)).collect();
     if unsent::has_lost_pieces(vault, rule, &heads_by_provider).await? {
         tracing::warn!(vault = %vault.id, "the pieces of an unsent commit are gone; reading the journal anew");
@@ -63,14 +69,16 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), ServiceError> {
     let heads: Vec<Head> = sources.iter().map(|source| source.head).collect();
     sources.sort_by_key(|source| reading_order(source.head, source.trimmed_commits, &heads));
 
-    // The vault's keys can give single holders anything. What was never acknowledged is therefore left to a round, which
-    // checks it against the undo time.
+    // A thief with the vault's keys can give any commit to single holders. So a vault with a signed undo time does not
+    // read journals here that cannot have been acknowledged. A later round takes their commits, after checking them
+    // against the undo time.
     let answering = sources.len();
     if vault.index.undo.signed_time().await?.is_some() {
         sources
             .retain(|source| !rule.is_unacknowledged(source.head.number.max(source.trimmed_commits), &heads));
     }
 
+    // Read each journal. After a conflict, the index gives up its own only if enough holders support the other.
     let mut rollbacks = Vec::new();
     for source in &sources {
         rollbacks.extend(verified_rollbacks(&source.snapshots.rollbacks, &vault.descriptor().key));

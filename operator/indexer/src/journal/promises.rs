@@ -1,4 +1,7 @@
 //! Has holders promise to keep the new pieces of a commit, before the commit enters the journal.
+//!
+//! A holder deletes an uploaded piece after seven days if no commit names it. With its *promise* it keeps the piece
+//! until it has the commit, so the journal names no data that expires while a commit is on its way.
 
 use std::collections::BTreeSet;
 
@@ -93,8 +96,9 @@ impl Promises {
         self.slices.iter().flat_map(Slice::providers).collect()
     }
 
-    /// Usually the holders that the commit names are enough. If one of them has failed, the client copies its pieces to
-    /// others. So those are asked before a failing holder is waited for.
+    /// The holders to ask, in three groups that are asked one after another. Usually the working holders that the
+    /// commit names are enough. If a named holder has failed, the client has copied its pieces to others, so those come
+    /// second. Failing holders come last, since they may keep the commit waiting.
     fn groups_to_ask(&self, vault: &Vault) -> [Vec<ProviderId>; 3] {
         let named = self.named_holders();
         let is_working = |provider: &ProviderId| !vault.members.is_failing(*provider);
@@ -135,8 +139,9 @@ async fn ask(
         answer = holder.promise(request).await;
     }
     match answer {
-        // Only a commit ends the promises that fill the holder's limit, and a client of 0.3.0 makes none for that. So
-        // the holder counts like one of 0.3.0. A later client has its promises already.
+        // The holder has reached its limit of open promises, and only a commit ends them. A client of 0.3.0 makes no
+        // commit for that purpose, and would be stuck. So the holder is treated like one of 0.3.0, which cannot
+        // promise. A later client has got the promises itself before it commits.
         Err(error) if error.code == Code::Full => Ok(None),
         answer => answer,
     }

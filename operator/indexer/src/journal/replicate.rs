@@ -105,7 +105,8 @@ async fn push(
     }
 }
 
-/// Has a holder whose next commit has been trimmed begin at the journal's origin. Returns the number of its base.
+/// Helps a holder whose next commit the index has deleted: the holder begins at the journal's *origin*, the snapshot
+/// that replaces the deleted commits. Returns the number of the last deleted commit.
 async fn skip_to_origin(vault: &Vault, holder: &Holder, after: u64) -> Result<u64, ServiceError> {
     let Some(origin) = snapshots::origin(vault).await?.filter(|origin| origin.base.number > after) else {
         return Err(Code::Unavailable.because("the index lacks the commit"));
@@ -142,6 +143,9 @@ pub(crate) async fn exchange(
         Err(refusal) if refusal.code == Code::Conflict => refusal,
         answer => return answer.map(drop),
     };
+
+    // The holder claims a conflict. That counts only if it shows a commit that the vault has signed, and that differs
+    // from the index's commit with the same number.
     let number = holders_head.number.min(head.number);
     let shown = holder.commit(number).await.map_err(unproven)?;
     let (_, shown_head) = shown.check(&vault.descriptor().key)?;

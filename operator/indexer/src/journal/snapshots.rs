@@ -1,4 +1,8 @@
 //! Passes a vault's snapshots on to its holders, and finds the one at which the journal can begin.
+//!
+//! A *snapshot* is a stretch of the journal, from after its *base* to its *end*, that states the whole vault again. The
+//! commits up to the base can then be deleted ("trimmed"), which makes the snapshot the journal's *origin*. A
+//! *rollback* is the owner's signed statement that it has given up the commits after a certain one.
 
 use std::collections::BTreeMap;
 

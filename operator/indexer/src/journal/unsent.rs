@@ -1,5 +1,6 @@
-//! Finds a last commit that reached no holder, and whose pieces have expired since. That happens where an indexer or a
-//! holder of 0.3.0 made no promise for them. Such a commit would free what it cannot replace.
+//! Finds a last commit that reached no holder, and whose new pieces the holders have deleted since. That can happen
+//! with an indexer or a holder of release 0.3.0, which knows no promises to keep pieces until their commit arrives.
+//! Sent now, such a commit would free old data although the data that replaces it is gone.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +34,8 @@ pub(super) async fn has_lost_pieces(
     Ok(false)
 }
 
-/// A slice that can be repaired keeps its commit, since a holder that is away may have that.
+/// Whether the holders that answer show the slice to be beyond repair. If it can be repaired, its commit is kept, since
+/// a holder that is away may have that commit.
 async fn is_lost(vault: &Vault, slice: &Slice, heads: &BTreeMap<ProviderId, Head>) -> bool {
     let mut proofs = Vec::new();
     for (piece_number, piece) in slice.pieces().iter().enumerate() {

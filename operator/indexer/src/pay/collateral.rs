@@ -1,4 +1,6 @@
 //! Keeps a vault's [`collateral`] reserved, and stops uploads while the fund is too small for it (SB-7).
+//!
+//! The *collateral* is a month's rent that stays reserved in the holders' channels without being owed.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

@@ -84,7 +84,9 @@ async fn apply(
     Ok(earned)
 }
 
-/// Starts the last billed days of unused copies. `offered_commit` is the last commit that the visits have offered.
+/// Starts the last billed days of unused copies, which holders keep for a while after they were freed or released.
+/// `offered_commit` is the last commit that this round has offered to the holders, who cannot know of copies that later
+/// commits have freed.
 ///
 /// This follows the round's payout, since only that shows whether the fund covers the rent that was just counted.
 pub(super) async fn begin_retentions(

@@ -44,6 +44,8 @@ pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(),
         let has_enough = vault.members.counted().len() >= descriptor.needed_holders();
         return if has_enough { Ok(()) } else { Err(shortage_of(view)) };
     }
+
+    // Ask providers that are no members yet for offers, in a random order.
     let members = vault.members.all();
     let mut providers = Provider::all(vault.parts.market.transactor().await?.chain()).await?;
     let holding = providers.iter().filter(|provider| members.contains_key(&ProviderId(provider.id)));
@@ -60,6 +62,7 @@ pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(),
     }
     let mut taken = Taken::by(vault, &members).await;
 
+    // Draw among the offers, and skip each that shares its owner or its network with a member.
     while vacancies > 0 {
         let Some(Candidate { offer, region, .. }) = draw(&mut candidates, &regions, &mut rand::rng()) else {
             break;

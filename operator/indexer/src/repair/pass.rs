@@ -20,7 +20,7 @@ pub(crate) struct Pass {
 }
 
 struct Place {
-    /// The copies that the pieces have whose turn it is.
+    /// The pass is at the pieces that have exactly this many copies.
     copies: u8,
     /// The last slice that was tried.
     after: Option<B256>,
@@ -45,6 +45,7 @@ impl Pass {
         };
         let mut deadline = None;
         while let Some(Place { copies, after }) = next {
+            // Every holder that counts has these pieces already, so none could take another copy.
             if usize::from(copies) >= counted_holders {
                 self.first_failure.get_or_insert(no_other_holder());
                 break;

@@ -2,6 +2,9 @@
 //!
 //! The chain reserves nothing for these calls. So a node admits one only if the budget could pay for it at its
 //! highest price, besides all that the account already owes and all its calls that are still open.
+//!
+//! A *budget* is the money that pays for the calls. Each withdrawal begins a new *epoch* of it, and an *account* is a
+//! budget in one epoch. A node *settles* when it has the contract pay what it has earned from an account.
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::FunctionVersion;

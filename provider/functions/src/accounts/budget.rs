@@ -1,4 +1,7 @@
 //! A budget as the chain has it.
+//!
+//! A *budget* is the money in `FunctionBook` that pays for a caller's calls, or for a function's triggers. Any version
+//! of the function can be paid from its *balance*. Its *reserve* is set aside for the version in `reservedFor`.
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::CallBudget;
@@ -9,7 +12,7 @@ pub(crate) struct Budget {
     pub(crate) record: CallBudget,
     /// Whether the function's owner allows the budget's caller to call.
     pub(super) is_caller_allowed: bool,
-    /// Whether this version has not got the budget's key fee.
+    /// Whether the budget still owes this version its *key fee*, which pays each node for the gas of a settlement.
     pub(super) owes_key_fee: bool,
     /// What settlements of this version have paid each node since the last withdrawal.
     pub(crate) settled: Vec<U256>,

@@ -1,4 +1,6 @@
 //! The ledgers of all accounts of one version, and their documents in the provider's database.
+//!
+//! A *ledger* has what each node has earned from one *account*, which is a budget between two withdrawals.
 
 use std::collections::{HashMap, HashSet};
 

@@ -25,7 +25,8 @@ pub(super) async fn answer(
     let first = run(definition, readiness, job, max_output).await;
     let Some(share) = share else { return first };
     share.note_requests(first.requests);
-    // The idempotency keys of format 1 may differ between two runs.
+    // A definition of format 1 is not run again. The idempotency keys of its outbound requests may differ between two
+    // runs, so a server could act on one request twice.
     if !first.is_error || definition.is_first_format() || !share.was_crowded_out(first.requests) {
         return first;
     }

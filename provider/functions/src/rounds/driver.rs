@@ -1,4 +1,7 @@
 //! Runs one round: gives the state machine of `iono-rounds` its answer, packets and time, and does what it asks for.
+//!
+//! Each node first *commits* to its answer by a hash, and later *reveals* it. A *wait* is `rules.wait`, the time for
+//! which a step of the round waits for slow nodes. The intervals here are parts or multiples of it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,7 +23,8 @@ use super::{Rounds, compute};
 const STEPS_PER_WAIT: u32 = 10;
 /// How often a signed call is passed on within one wait, to the peers that have not committed.
 const FORWARDS_PER_WAIT: u32 = 4;
-/// How many waits after the code's longest run a round also sends its messages through the chain.
+/// After the code's longest run and this many waits, a node that reaches no quorum directly also sends its messages
+/// through the chain.
 const WAITS_BEFORE_POSTING: u32 = 6;
 
 pub(super) struct Driver {

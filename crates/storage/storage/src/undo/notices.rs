@@ -1,4 +1,8 @@
 //! Tells the indexer which slices have become unused, and frees those whose time has come.
+//!
+//! A *notice* says that no object uses a slice. The indexer lets a commit free the slice only once its notice is *due*,
+//! which takes so long that the data lasts for the vault's undo time. Notices of slices that are in use, or already
+//! freed, are withdrawn.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -20,7 +24,8 @@ use crate::vault::Vault;
 const UPDATE_INTERVAL: Duration = Duration::from_secs(HOUR);
 /// Pages that the indexer's list may have beyond the vault's size, for what other machines write meanwhile.
 const SPARE_PAGES: u64 = 20;
-/// A commit that other clients overtake this often is left to the next update.
+/// How often a commit that frees slices is tried while other clients commit first. The slices then wait for the next
+/// update.
 const MAX_ATTEMPTS: usize = 20;
 
 /// [`update`], unless this process has done that lately.

@@ -3,7 +3,8 @@
 use iono_time::HOUR;
 use iono_vault::Object;
 
-/// A record has the chain's time in this header, if its own time was far behind that.
+/// The header that has the chain's time of a write. A record gets it only if its writer's clock was more than an hour
+/// behind the chain.
 const HEADER: &str = "chain-time";
 
 /// The unix time at which a record was written, also if its writer's clock was behind.

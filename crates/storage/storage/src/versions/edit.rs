@@ -1,4 +1,5 @@
-//! Changes of single versions. Their records are found at the commit, since each write to a name moves one.
+//! Changes of single versions. An edit names its version by the id, and the record is looked up only when the commit is
+//! made. Until then another write could replace the object, which moves its record to a hidden name.
 
 use std::collections::BTreeMap;
 

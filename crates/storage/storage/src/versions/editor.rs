@@ -1,4 +1,8 @@
 //! Turns writes into the changes of a commit, with those that keep earlier versions.
+//!
+//! A name's current version is the record under that name. Earlier versions, and the *delete markers* that stand for
+//! removals, are records under hidden names. A version's *label* has its rank among the versions, and says whether its
+//! id is `null`, as it is for what was written while versioning was off or suspended.
 
 use iono_storage_api::ServiceError;
 use iono_vault::{Change, Object, ObjectName};
@@ -126,6 +130,8 @@ impl<'a> Editor<'a> {
         }
     }
 
+    /// Removes a version for good. If it was the latest, the one before it becomes the current object, unless that is a
+    /// delete marker.
     async fn destroy(&mut self, version: &Version) -> Result<Effect, ServiceError> {
         self.apply(Change::Delete(version.record_name())).await?;
         if version.is_latest
@@ -138,7 +144,9 @@ impl<'a> Editor<'a> {
         Ok(Effect::on(version))
     }
 
-    /// Prepares a name for a new latest version. The caller then replaces or removes the current record.
+    /// Keeps a name's current object as an earlier version. While versioning is suspended, the version `null` is
+    /// dropped instead of kept, since the new version takes that id. The caller then replaces or removes the current
+    /// record.
     async fn make_way(&mut self, name: &ObjectName, versioning: Versioning) -> Result<(), ServiceError> {
         let current = self.lookup.current(name).await?;
         if versioning == Versioning::Suspended {
@@ -158,7 +166,8 @@ impl<'a> Editor<'a> {
         self.apply(Change::Put(current.label.hidden_name(name), current.object)).await
     }
 
-    /// Makes the record of the next change newer than all before it.
+    /// Labels a record with a rank from this commit and the position of its next change, so that the record is newer
+    /// than all versions before it.
     fn give_label(&self, object: &mut Object, is_null: bool) -> Label {
         let commit = self.lookup.draft.base.number + 1;
         let label = Label { rank: Rank::new(commit, self.changes.len() as u32, object.modified), is_null };

@@ -7,7 +7,7 @@ use iono_vault::{FormatError, Object, ObjectName};
 
 /// A hidden name is this, the object's escaped name, [`SEPARATOR`], and the version's label.
 pub(super) const FOLDER: &str = "/versions/";
-/// It sorts before all that can continue an escaped name, so the versions of one name stay together.
+/// The separator sorts before anything that can continue an escaped name, so the versions of one name stay together.
 const SEPARATOR: &str = "\0\0";
 /// A key may have zero bytes. Unescaped, they would let it pass for a version of another key.
 const ESCAPED_ZERO: &str = "\0\u{1}";
@@ -26,7 +26,8 @@ impl Rank {
     /// A rank behind those of all versions.
     pub(super) const END: Self = Self(u128::MAX);
 
-    /// The last 32 bits are those of the record's time.
+    /// Packs the commit's number and the change's position in it, both inverted so that newer versions sort first. The
+    /// last 32 bits are those of the record's time `modified`, which tie the rank to that one record.
     pub(super) fn new(commit: u64, number_in_commit: u32, modified: u64) -> Self {
         Self(u128::from(!commit) << 64 | u128::from(!number_in_commit) << 32 | u128::from(modified as u32))
     }
@@ -98,7 +99,8 @@ pub(super) struct Label {
 impl Label {
     pub(super) fn of(object: &Object) -> Self {
         let label = object.headers.get(HEADER).and_then(|text| Self::parse(text));
-        // A copy by a program of 0.3.0 has the headers of its source, but a time of its own.
+        // Release 0.3.0 knows no versions, so its copy of an object has the source's label. The copy has a time of its
+        // own, which does not match that label, and so it counts as unlabelled.
         let own = label.filter(|label| label.rank.was_given_to(object));
         own.unwrap_or(Self { rank: Rank::NEWEST, is_null: true })
     }

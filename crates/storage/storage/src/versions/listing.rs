@@ -68,6 +68,8 @@ pub(crate) async fn page(
             let common_prefix = listing.common_prefix(&name).map(str::to_owned);
             let behind_version = Cursor::At(name.clone(), version.label.rank.next());
             cursor = common_prefix.clone().map_or(behind_version, Cursor::Beyond);
+
+            // A common prefix stands for all names below it, like a folder, and is listed only once.
             match common_prefix {
                 Some(prefix) if prefix <= last.name => {}
                 _ if page.item_count() == listing.limit => {
@@ -80,6 +82,7 @@ pub(crate) async fn page(
                     last = VersionPlace { name: prefix, version: None };
                 }
                 None => {
+                    // A marker that comes first among its name's versions stands in the place of the current object.
                     version.is_latest |= version.is_marker() && name != last.name;
                     // Unlike the id `null`, a rank tells the place of a version that has been removed since.
                     let rank = (!version.is_unranked()).then_some(version.label.rank);
@@ -88,6 +91,9 @@ pub(crate) async fn page(
                 }
             }
         }
+
+        // The next read is sized by what this one has yielded, since rows below a common prefix are wasted. One row
+        // beyond the page shows whether another page follows.
         let found = page.item_count() - count_before;
         wanted = (ROWS_PER_FOUND_ITEM * found).clamp(1, listing.limit - page.item_count() + 1);
     }
@@ -95,6 +101,8 @@ pub(crate) async fn page(
     Ok(page)
 }
 
+/// The rank at which a listing continues after the version `id` of `name`. Without an id, it is behind all versions of
+/// that name.
 async fn rank_after(
     index: &Index,
     reading: &mut SqliteConnection,

@@ -44,7 +44,9 @@ impl Counter {
         *self.total.borrow()
     }
 
-    /// The total, and what programs have not read yet. Paused downloads would otherwise use up the exit's credit.
+    /// The total, and an estimate of the bytes that wait unread in the sockets. The exit has counted those already, and
+    /// sends only so many bytes beyond the last voucher. If they were not signed for, paused downloads would stop all
+    /// traffic.
     pub(super) fn arrived(&self) -> u64 {
         let total = self.total();
         let waiting: u64 =

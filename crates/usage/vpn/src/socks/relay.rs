@@ -81,6 +81,9 @@ impl Relay {
         let exit = ProxyClientStream::from_stream(Arc::clone(&self.context), exit, &self.server, target);
         let (from_exit, mut to_exit) = tokio::io::split(exit);
         let (from_program, to_program) = program.split();
+
+        // This half ends only `DRAIN_TIMEOUT` after the program is gone. A program that has merely finished sending may
+        // still wait for its answer.
         let up = async {
             let is_cut = tokio::select! {
                 sent = self.upload(from_program, &mut to_exit) => sent.is_err(),

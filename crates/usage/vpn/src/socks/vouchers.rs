@@ -13,7 +13,8 @@ use reqwest::Method;
 use crate::pass::Pass;
 
 const COUNT: &str = "count.json";
-/// How far an honest exit's count can be ahead. It stops at its credit, but for what its connections are writing then.
+/// How far an honest exit's count can be ahead of this machine's. The exit stops `CREDIT_BYTES` beyond the last
+/// voucher. Half as much again allows for what its connections are writing at that moment.
 const MAX_LEAD_BYTES: u64 = CREDIT_BYTES * 3 / 2;
 
 impl Pass {
