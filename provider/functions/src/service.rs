@@ -1,4 +1,6 @@
 //! Answers callers, owners and other nodes over the lease API. [`wire`] describes the operations.
+//!
+//! A *member* is this provider as a node of one version of a function, and its *peers* are that version's other nodes.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -36,7 +38,7 @@ impl FunctionService for FunctionNodes {
             return Err(ApiError::not_found("this provider is no node of that version", ""));
         };
         match operation {
-            // Only peers send a request with it.
+            // The body is optional. Only peers send one, to ask about triggers.
             wire::STATUS => Ok(to_json(&member.status(from_json(&body).unwrap_or_default()))),
             wire::STATEMENT => Ok(to_json(&member.accounts.statement(&from_json(&body)?))),
             wire::CALL => answer_call(&member, from, from_json(&body)?).await,
@@ -119,7 +121,9 @@ fn take_packet(member: &Member, peer: &Peer, call: B256, packet: Packet) {
     let has_triggers =
         member.version.definition.as_ref().is_ok_and(|definition| !definition.triggers.is_empty());
     let is_unknown = member.rounds.watch(call).is_none() && !member.rounds.has_started(call);
-    // Nodes end their rests at different times. A peer that has found a trigger first would else run it alone.
+    // On a fast chain an idle provider *rests*: it reads no blocks for up to 45 seconds. A packet for an unknown call
+    // may mean that a peer has found a trigger in a newer block. So this node reads the chain at once, or the peer
+    // would run the trigger alone.
     if has_triggers && is_unknown {
         member.version.context.end_rest();
     }

@@ -50,7 +50,8 @@ pub(crate) struct Collector {
 /// What the task remembers of one account.
 struct Progress {
     history: History,
-    /// The ledger has been compared with the peers' for all periods before this one.
+    /// A ledger groups calls in periods of ten minutes. It has been compared with the peers' ledgers for all periods
+    /// before the one with this number.
     compared_before: u64,
     /// Whether the last look has failed or was postponed.
     is_unfinished: bool,
@@ -96,6 +97,7 @@ impl Collector {
             };
             let stage = lifetime.stage(now);
 
+            // Settle the accounts that are due, and store the timers.
             if self.look_at_all_accounts(&mut progress, now, stage).await == Look::Settled {
                 claims.note_settlement(now, stage);
             }
@@ -104,6 +106,8 @@ impl Collector {
             // A node that leaves deletes its ledgers. So it stays while one of them may still be worth a settlement.
             let has_unfinished_account = progress.values().any(|account| account.is_unfinished);
             let stage = departure.postpone(stage, has_unfinished_account, now);
+
+            // Claim the earnings. After the last claim the node leaves the version.
             if !claims.take_turn(now, stage) {
                 continue;
             }
@@ -181,6 +185,7 @@ impl Collector {
         // What this adds to the stored ledger is seen at the next look, since `ledger` is a copy.
         self.adopt_missed_calls(ledger, progress, &state, now).await;
 
+        // Work out what a settlement would pay now.
         let paid_on_chain = budget.settled[version.me];
         let limits = Limits {
             cap: ledger.cap.map(|cap| U256::from(cap.amount)),
@@ -199,6 +204,7 @@ impl Collector {
             reserve_per_node: reserve / U256::from(state.node_count()),
         };
 
+        // Decide whether that sum is urgent or large enough.
         let history = &mut progress.history;
         let urgency = match rules::decide(&facts, history) {
             Decision::SettleIfLargeEnough(urgency) => urgency,
@@ -216,6 +222,7 @@ impl Collector {
             return Ok(Look::NotSettled);
         }
 
+        // Have a quorum sign this node's total, and send the settlement.
         let signed = self.totals.have_own_signed(account).await?;
         history.note_attempt(now);
         // The quorum may have signed less than this node has counted. That is still taken if it pays the gas.

@@ -27,7 +27,8 @@ use crate::version::Version;
 const MAX_AHEAD: Duration = Duration::from_secs(30);
 /// How far a call's time may be before this node's start, since a caller's clock may be behind.
 const MAX_BEFORE_START: Duration = Duration::from_secs(2);
-/// One version gets a quarter of the provider's room for reveals, so that it cannot crowd out the others.
+/// A round keeps each node's answer, its *reveal*, in memory. One version gets a quarter of the provider's room for
+/// reveals, so that it cannot crowd out the others.
 const MAX_REVEALS_OF_VERSION: usize = MAX_REVEALS / 4;
 
 pub(crate) struct SignedCalls {
@@ -77,6 +78,8 @@ impl SignedCalls {
         if let Some(outcome) = self.rounds.watch(id) {
             return Ok(outcome);
         }
+
+        // The call has no open round. Refuse it if it has run before, or may have.
         self.readiness.require_ready()?;
         if self.rounds.has_started(id) {
             // Another request may have started it just now.
@@ -93,6 +96,8 @@ impl SignedCalls {
         if !self.accounts.is_known(&call.account) && context.budget_reads.check_key(&from).is_err() {
             return Err(busy());
         }
+
+        // Set memory and the budget's money aside for the call.
         let slots = self.take_reveal_slots(state.node_count()).ok_or_else(busy)?;
         let admission = self.accounts.admit_signed(&signed).await?;
 

@@ -1,4 +1,8 @@
 //! Starts a member for each version that names one of the provider's leases.
+//!
+//! The owner of a function publishes *versions* of it, and each version names the leases that are its nodes. A *member*
+//! is this provider as a node of one version, until that owes it nothing more. The *feed* follows the events of
+//! `FunctionBook` for all members.
 
 mod pauses;
 
@@ -91,7 +95,8 @@ impl FunctionNodes {
         Ok(())
     }
 
-    /// Starts the members of a lease. Its function is read at first, and after each publication.
+    /// Starts the members of a lease, and returns how far the events were searched. The lease's function is read from
+    /// the chain in the first search, when `searched` is `None`, and again whenever a version of it has been published.
     async fn discover(self: &Arc<Self>, lease: FunctionLease, searched: Option<Cursor>) -> Result<Cursor> {
         let context = &self.context;
         let head = context.feed.head();

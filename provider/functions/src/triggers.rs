@@ -3,6 +3,9 @@
 //! [`search`] finds what has fired and puts it into the function's [`queue`]. [`timing`] says which call a waiting
 //! trigger gets, and [`running`] starts as many calls as the budget covers. This file has the loop around them.
 //! [`takeover`] fills the queue of a provider that has replaced another.
+//!
+//! A *trigger* is a rule that calls a function: a schedule, a contract's log, or a random draw by a block's hash, as
+//! audits use it. One occasion on which such a rule has fired is called a trigger too, or a *firing*.
 
 mod block_hashes;
 mod firing;
@@ -33,7 +36,8 @@ use crate::readiness::Readiness;
 use crate::rounds::Rounds;
 use crate::version::Version;
 
-/// How often running calls are looked at between blocks. One without an output ends without a block.
+/// How often running calls are looked at between blocks. A call without an output needs no transaction, so no block
+/// announces its end.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// How often a node asks its peers about the triggers that have been open for some blocks.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(10);
@@ -119,6 +123,8 @@ impl TriggerWatcher {
         }
     }
 
+    /// Asks the peers about the oldest open triggers, and ends those that the peers are done with. A call without an
+    /// output leaves no trace on the chain, so only peers can tell a node that it has missed one.
     async fn compare_with_peers(&mut self, definition: &Definition, sources: &[Source]) {
         let timing = self.timing(definition, sources);
         if !timing.takes_calls() || self.compared_at.is_some_and(|at| at.elapsed() < COMPARE_INTERVAL) {
@@ -138,6 +144,7 @@ impl TriggerWatcher {
         self.compared_at = Some(Instant::now());
     }
 
+    /// Starts the triggers that are due, and notes for the status why any of them has to wait.
     async fn start_due(&mut self, timing: &Timing, is_behind_reorg: bool) {
         let due = self.queue.lock().review(timing);
         let obstacle = if due.is_empty() {

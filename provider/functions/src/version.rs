@@ -1,4 +1,5 @@
-//! One version of a function, and this provider's place in it. All tasks of a member read the chain's state here.
+//! One version of a function, and this provider's place in it. All tasks that the provider runs for the version read
+//! the chain's state here.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +33,7 @@ pub(crate) struct Version {
     pub(crate) definition: Result<FullDefinition, String>,
     /// When this process loaded the version. An earlier call may have run before a restart.
     pub(crate) loaded_at: Timestamp,
-    /// The part of its earnings that the market takes from a node.
+    /// The part of a node's earnings that the market takes.
     pub(crate) split: Split,
     quotes: Quotes,
     state: RwLock<Arc<State>>,

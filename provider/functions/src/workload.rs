@@ -1,4 +1,8 @@
 //! The runner in a lease, and the relay of its outbound requests (SS-11).
+//!
+//! The *runner* is the program that runs a function's code inside a lease. The lease has no network, so the provider
+//! *relays* the code's requests to the hosts that the function lists. A *workload* is the provider's handle on one
+//! runner with one code.
 
 use std::sync::{Arc, Weak};
 
@@ -135,8 +139,9 @@ impl Workload {
     }
 }
 
-/// The limit of a function's outbound requests. It protects the servers of strangers, so there is none if the
-/// provider has listed all hosts as its own.
+/// The limit of a function's outbound requests. It protects the servers of strangers, so there is none if the provider
+/// has listed all hosts as its own. A function is *trusted*, and gets the provider's full rate, if it is open source,
+/// has a large enough bond, or is old enough.
 fn requests_per_minute(hosts: &[String], rules: &Functions, is_trusted: bool) -> Option<u32> {
     if hosts.iter().all(|host| rules.private_hosts.contains(host)) {
         None

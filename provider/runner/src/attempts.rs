@@ -1,5 +1,8 @@
-//! Gives up code whose compilation ends the runner, as a lack of memory does. Otherwise a bad update would interrupt
-//! the current version again after each restart.
+//! Refuses to compile code whose compilation has killed the runner before, for example by using up its memory.
+//! Otherwise a bad update would interrupt the current version again after each restart.
+//!
+//! Each attempt first creates an empty file, and removes all such files when it ends. So the files count the attempts
+//! that the process did not survive.
 
 use std::fs;
 use std::path::PathBuf;

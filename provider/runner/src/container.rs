@@ -20,7 +20,8 @@ use crate::outcome::{Limits, Output, READ_MESSAGE_BYTES, error};
 const CONNECT_TIME: Duration = Duration::from_secs(5);
 const PROBE_DELAY: Duration = Duration::from_millis(100);
 
-/// Counts the proxy's connections. Nothing tells which call made one, so it goes to the next call that ends.
+/// Counts the outbound connections that the container opens through the proxy, for the usage of calls. Nothing tells
+/// which call has opened one, so it counts for the next call that ends.
 #[derive(Default)]
 pub(crate) struct Connections(Mutex<Counts>);
 

@@ -128,6 +128,8 @@ impl Function {
                 // After a restart, the current version must not wait while the next one is compiled.
                 let turn =
                     if cache.exists() { None } else { Some(self.turns.for_compiler(file.bytes).await?) };
+                // A compilation that uses up the memory kills the runner, and the other versions in it. `Attempt`
+                // counts such deaths, so that they do not repeat for ever.
                 let may_end_others = self.shares_its_runner && turn.is_some();
                 let attempt =
                     may_end_others.then(|| Attempt::begin(self.data.join("attempts"))).transpose()?;
@@ -224,7 +226,8 @@ impl Function {
         Ok(upload)
     }
 
-    /// Runs a call. A call without a caller follows the rules of a definition's format 1.
+    /// Runs a call. `caller` is `None` for a function whose definition has format 1: its code is not told who calls,
+    /// and its outbound requests follow that format's rules.
     pub(crate) async fn call(self: Arc<Self>, call: Call, caller: Option<Caller>) -> anyhow::Result<Outcome> {
         let id = short(&call.id);
         // In its own task, a call keeps its place until it ends, even if the caller has left.
@@ -254,7 +257,8 @@ impl Function {
             // Only a database takes writes.
             self.database()?;
         } else if let Ready::Database(database) = ready {
-            // Without a slot, so that waiting reads leave room for the write that they wait for.
+            // A read waits for its write before it takes a turn to run. Otherwise waiting reads could hold all turns,
+            // and keep that write from running.
             database.wait_for_position(&call.input).await?;
         }
         let _running = timeout(QUEUE_TIME, self.turns.for_call()).await.ok().context(BUSY)??;

@@ -1,4 +1,8 @@
 //! Opens outbound connections through the provider's relay, and sends HTTP/1 requests (SS-11).
+//!
+//! The lease has no network, so the runner cannot connect to anything. Instead the provider's node, the *relay*, opens
+//! idle connections to the runner. The runner takes one and names a host, and the relay either connects it there or
+//! refuses.
 
 use std::collections::VecDeque;
 use std::error::Error;

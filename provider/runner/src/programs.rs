@@ -1,7 +1,8 @@
 //! The code of several versions in one lease, so that an update needs no new one.
 //!
-//! Each code has a folder. The node asks every few seconds to keep the code of each version that has not ended, which
-//! sets the folder's time. New code displaces that with the oldest time.
+//! Each version's code has a folder. Every few seconds the provider's node asks the runner to keep the code of each
+//! version that has not ended, which sets that folder's modification time. If new code needs room, the folder with the
+//! oldest time is deleted.
 
 use std::collections::HashMap;
 use std::fs;

@@ -1,4 +1,7 @@
 //! Shares the lease's memory among calls and the compiler, also if they are of different versions.
+//!
+//! A call needs a *turn* to run, and there are only as many turns as calls fit into the memory. A compilation takes as
+//! many turns as its own memory would displace.
 
 use std::sync::Arc;
 

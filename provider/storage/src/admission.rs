@@ -131,7 +131,7 @@ pub(crate) struct Read {
 }
 
 impl Read {
-    /// Whether it is called an audit, and asks for no more than one does.
+    /// Whether the caller calls the read an audit, and its range has a single byte, as that of an audit has.
     pub(crate) fn has_form_of_audit(&self) -> bool {
         self.is_audit && self.range.len() == 1
     }

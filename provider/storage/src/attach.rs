@@ -59,8 +59,9 @@ pub(crate) async fn attach(
         Err(error) => return Err(error),
     }
 
-    // A known vault keeps the manager that the count has just saved. `fund` was read before that, and after a takeover
-    // it may still name the former indexer, which would lock the new one out.
+    // The fund's *manager* is the indexer's account. For a known vault this statement leaves it as `ledger.count` has
+    // just saved it. `fund` was read before that, so after a change of indexers it may still name the former one, which
+    // would lock the new one out.
     sqlx::query(
         "INSERT INTO vaults (vault, descriptor, revision, prices, manager, account) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
          ON CONFLICT DO UPDATE

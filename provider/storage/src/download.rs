@@ -1,4 +1,8 @@
 //! Sends ranges of pieces with their proofs, as long as the readers sign receipts for them.
+//!
+//! A *receipt* is a reader's signature for the bytes that it has got, and traffic is paid only by receipts. So a reader
+//! has an *allowance* of 64 MiB without one. Its receipts restore the allowance, and so does each periodic round of the
+//! holder.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -74,6 +78,8 @@ impl Downloads {
         };
         let receipt = signed.verify(&readers_key)?;
         admission::admit_receipt(&receipt, vault.id, self.parts.key.public(), Timestamp::now())?;
+        // A caller that may have stolen the vault's credential can sign only for about what was sent. It could
+        // otherwise run up a debt that locks the owner out.
         let limit = undo::is_restricted(vault, caller).then_some(&self.signable);
         let new_bytes = receipts::keep(&self.parts.database, &receipt, &signed, limit).await?;
         self.unreceipted.restore(vault.id, reader.allowance(), new_bytes);
@@ -107,7 +113,8 @@ impl Downloads {
     }
 }
 
-/// Tells the two callers apart that have access to a vault.
+/// Whether a caller with access to the vault reads for the owner, or is the indexer. The vault's own key is refused
+/// while the owner has locked the vault.
 fn reader_of(caller: Caller, vault: &Vault) -> Result<Reader, ServiceError> {
     if caller.is(&vault.descriptor().key) {
         require_unlocked(vault.undo_time())?;

@@ -1,5 +1,6 @@
-//! How a holder leaves. While it drains it states next to no room, and tells indexers that it wants to go. They
-//! copy its pieces to other holders, and then give notice on its channel. [`Stage::of`] reads that from the chain.
+//! How a holder leaves. While it *drains*, it reports almost no free room, and tells indexers that it wants to go. Each
+//! indexer copies its vault's pieces to other holders, and then gives notice on the channel that pays this one.
+//! [`Stage::of`] reads from the chain how far a vault has come.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};

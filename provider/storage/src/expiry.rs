@@ -72,8 +72,9 @@ async fn mark_expired(writing: &mut SqliteConnection, vault: B256, root: B256) -
     Ok(())
 }
 
-/// Starts the time of pieces that have just been freed or released. The indexer pays for them from about now on, so a
-/// holder that left this to a round after an outage would bill days that nobody pays.
+/// Starts the days for which pieces are kept that have just been freed or released. The indexer counts those days from
+/// about now on, and pays for no more. A holder that started them only in its next round, perhaps after an outage,
+/// would bill days that nobody pays.
 pub(crate) async fn start_retention(parts: &Parts, vault: B256, now: Timestamp) -> Result<(), ServiceError> {
     sqlx::query(
         "UPDATE pieces INDEXED BY newly_unused_pieces SET unused_since = ?
@@ -136,8 +137,8 @@ pub(crate) async fn remove_oldest_uncommitted(parts: &Parts, vault: B256) -> Res
     Ok(writing.commit().await?)
 }
 
-/// Takes the word that pieces are not needed here. Those of temporary slices are deleted at once. The others stay
-/// readable and billed until they expire.
+/// Accepts the caller's statement that these pieces are not needed at this holder. Pieces of temporary slices, such as
+/// the copy for a link, are deleted at once. The others stay readable and billed until they expire.
 pub(crate) async fn release(parts: &Parts, vault: B256, roots: Vec<B256>) -> Result<(), ServiceError> {
     let mut writing = database::write(&parts.database).await?;
     for root in roots {

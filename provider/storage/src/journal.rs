@@ -52,7 +52,8 @@ pub(crate) async fn promise(
     Ok(pieces)
 }
 
-/// Takes the indexer's snapshots, or the vault's rollback.
+/// Stores the vault's signed records of *snapshots*, from which the journal can be read without its earlier commits,
+/// and of *rollbacks*, by which the owner has given up the journal's last commits.
 pub(crate) async fn take_snapshots(
     parts: &Parts,
     vault: &Vault,

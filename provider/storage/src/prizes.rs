@@ -1,4 +1,8 @@
 //! Wins the provider's share of the traffic pool back, when that is worth the gas.
+//!
+//! `TrafficPool` collects a share of all payments for traffic. At the end of each *cycle* it awards that as prizes to
+//! the providers on its *board*, which has room for the 100 with the most traffic. A provider's *credit* is the most
+//! that it can win: what it has contributed and not won back yet.
 
 use alloy::primitives::{Address, Bytes, U256};
 use anyhow::Result;

@@ -51,8 +51,8 @@ async fn unmark_intact(pool: &SqlitePool, files: &PieceFiles) -> Result<(), Serv
     }
 }
 
-/// A batch of the marked pieces that follow `after`. Freed ones are left to expire: the indexer may have struck off
-/// such a copy, and would not pay the rent that the holder then counted for it.
+/// A batch of the marked pieces that follow `after`. Freed ones are left to expire: the indexer may have removed such a
+/// copy from its records, and would not pay the rent that the holder then counted for it.
 async fn read_marked(
     pool: &SqlitePool,
     after: Option<MarkedPiece>,

@@ -23,7 +23,8 @@ use tokio::sync::Mutex;
 use crate::parts::Parts;
 use crate::vault::Vault;
 
-/// The wait for the block that has raised a voucher's channel. It allows for an RPC that is two blocks of 2 s behind.
+/// How long the holder waits to see the block in which a payer has raised a channel's limit for its voucher. It allows
+/// for an RPC that is two blocks of 2 s behind.
 const RAISE_WAIT: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(6);
 
 /// A fund, as it was read for a voucher.
@@ -132,8 +133,8 @@ impl Ledger {
         Ok(account)
     }
 
-    /// The vault's present account, if that is given up. No payment is then taken until [`Self::end_removal`], since it
-    /// would be accepted and deleted with the vault.
+    /// Returns the vault's account if the vault has been unpaid for so long that it is deleted. No payment is then
+    /// taken until [`Self::end_removal`], since its voucher would be accepted and then deleted with the vault.
     pub(crate) async fn begin_removal(&self, id: B256) -> Result<Option<Account>, ServiceError> {
         let mut counted = self.counted.lock().await;
         let account = Vault::load(&self.parts.database, id).await?.account;

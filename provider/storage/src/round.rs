@@ -68,6 +68,7 @@ async fn settle(node: &Node, id: B256) -> Result<FundView> {
     // The vouchers are deleted with their vault, so they are redeemed first.
     node.ledger.redeem(id, &account, &view).await?;
     let size = Size::of(Vault::load(&node.parts.database, id).await?.descriptor());
+    // `redeem` has just succeeded, so no voucher is due.
     let has_due_voucher = false;
     node.parts.drain.note_stage(id, Stage::of(&view, node.parts.settings.provider, size, has_due_voucher));
     if account.is_given_up() {

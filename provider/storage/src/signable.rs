@@ -1,6 +1,8 @@
 //! Limits receipts to about what the holder has sent. No I/O.
 //!
 //! The thief of a vault's credential could otherwise sign for petabytes, and that debt would lock the owner out.
+//!
+//! A *receipt* is a reader's signature for the bytes that it has got, and the vault owes their price.
 
 use std::collections::HashMap;
 

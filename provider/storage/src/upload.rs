@@ -1,4 +1,7 @@
 //! Takes a piece, and passes it on to the next holder while it arrives.
+//!
+//! An upload comes with a *grant*: the permission of the vault or its indexer, which names the piece and its holders in
+//! order. Each holder answers with a signed *statement* that it has the piece, called `Custody`.
 
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -53,6 +56,7 @@ impl Uploads {
     ) -> Result<Vec<Signed<Custody>>, ServiceError> {
         let parts = &self.parts;
         let vault = Vault::load(&parts.database, id).await?;
+        // The vault may grant an upload unless its owner has locked it. Its indexer may always do so.
         let vaults_grant = signed.verify(&vault.descriptor().key);
         if vaults_grant.is_ok() {
             require_unlocked(vault.undo_time())?;

@@ -33,7 +33,8 @@ pub(crate) struct Vault {
     pub(crate) signed: SignedDescriptor,
     /// The holder's prices when it took the vault. They never change.
     pub(crate) prices: Prices,
-    /// The fund's manager when it was last read.
+    /// The account that managed the vault's fund when that was last read. It tells whether the indexer or its standby
+    /// is in charge.
     manager: Address,
     /// The journal and all undamaged pieces that a commit names, also unused ones that have not expired.
     pub(crate) billed_bytes: u64,
@@ -67,8 +68,9 @@ impl Vault {
         Ok(vault)
     }
 
-    /// Also loads the piece with this root, if the holder has it. It takes one query, since a query is much of a small
-    /// read's work. Only an audit finds an expired piece, or a vault could keep its data here without rent.
+    /// Loads a vault, and the piece with this root if the holder has it. One query does both, since a query is much of
+    /// a small read's work. An expired piece is no longer billed, so only an audit finds it. Otherwise a vault could
+    /// keep its data here without rent.
     pub(crate) async fn load_with_piece(
         database: impl SqliteExecutor<'_>,
         id: B256,

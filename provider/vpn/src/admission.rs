@@ -1,4 +1,8 @@
 //! Decides whether the exit takes a pass that it does not know yet. No I/O.
+//!
+//! A *pass* is money that one user has reserved for its traffic at this exit: a fund in `UsageBook`, with a channel
+//! that pays the exit. The fund's salt is a hash of the pass's terms, so the chain shows whether the user states them
+//! truly.
 
 #[cfg(test)]
 mod tests;
@@ -11,8 +15,8 @@ use iono_usage::Channel;
 use crate::config::ExitSettings;
 use crate::record::Record;
 
-/// The exit accepts this part of its price and of its least limit, since the token's rate may have changed after the
-/// user read it.
+/// The exit accepts a pass whose price and limit are at least this percentage of what it asks, since the token's rate
+/// may have changed after the user read it.
 const ACCEPTED_PERCENT: u64 = 98;
 
 /// Why a user presents a pass.

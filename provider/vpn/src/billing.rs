@@ -1,4 +1,8 @@
 //! Reads the channels of passes, redeems what they owe, and closes those that have ended. [`claim`] has the rules.
+//!
+//! A *pass* is money that one user has reserved for its traffic, in a channel of `UsageBook`. It *ends* when the exit
+//! stops its traffic for good. The exit then redeems the rest and *closes* the channel. Three days later, when no
+//! re-org is expected any more, it *retires* the pass, which then stays only in the store.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -1,6 +1,8 @@
-//! The RPCs that a pass may reach at its limit.
+//! The RPCs that a pass may still reach when its money is used up. A user whose traffic all goes through the tunnel
+//! needs the chain to pay for more.
 //!
-//! A user could name a proxy of its own. So a grant ends soon, and a pass gets only a few until its next top-up.
+//! The user names the addresses, and could name a proxy of its own to get free traffic. So a grant ends soon, and a
+//! pass gets only a few until its next top-up.
 
 #[cfg(test)]
 mod tests;

@@ -38,7 +38,8 @@ impl Keys {
         })
     }
 
-    /// Whether a handshake with this public key is possible. A key that no handshake can use might make the server refuse a whole list of peers.
+    /// Whether a handshake with this public key is possible. A key that no handshake can use might make the server
+    /// refuse a whole list of peers.
     pub(crate) fn is_usable_peer(&self, key: &B256) -> bool {
         let peer = UnparsedPublicKey::new(&X25519, &key[..]);
         *key != self.wireguard_public && agreement::agree(&self.wireguard, peer, (), |_| Ok(())).is_ok()

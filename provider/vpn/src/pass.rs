@@ -1,4 +1,8 @@
 //! A pass while the exit runs: its [`Record`], and the counters that its traffic reads without a lock.
+//!
+//! A *pass* is money that one user has reserved for its traffic. Its *limit* is the bytes that this money buys. Its
+//! *allowance* is the count at which traffic stops now, which is lower if the pass has ended, the chain is not seen, or
+//! the user has to sign a voucher first.
 
 #[cfg(test)]
 mod tests;
@@ -54,7 +58,7 @@ pub(crate) struct Pass {
     allowed_bytes: AtomicU64,
     allows_more: Notify,
     record: Mutex<Record>,
-    /// When the read of the channel began that the record has.
+    /// When the exit began the read of the channel from which the record was last updated.
     last_read_at: Mutex<Option<Instant>>,
 }
 
@@ -109,8 +113,8 @@ impl Pass {
         }
     }
 
-    /// Takes the channel as it is in a block of this time, or in a later one. A notice or a closing ends the pass.
-    /// `read_at` is when the read of the channel began.
+    /// Updates the record from the channel, as read in a block of `block_time` or a later one. The pass ends if the
+    /// channel is closed, or if somebody has given notice to close it. `read_at` is when the read began.
     pub(crate) fn observe(&self, channel: &Channel, block_time: Timestamp, read_at: Instant) {
         let mut last_read_at = self.last_read_at.lock();
         // A slow answer may lack a top-up that a later read has shown.

@@ -1,6 +1,10 @@
 //! What the exit stores of a pass, and what follows from it: how much the pass may use, and what it owes. No I/O.
 //!
 //! Amounts are in the smallest unit of the pass's token.
+//!
+//! A *pass* is money that one user has reserved for its traffic, in a channel of `UsageBook`. The channel pays by
+//! signed *vouchers*. For a *metered* pass the exit signs them, by its own count. For a *verified* pass the user signs
+//! them, and the exit passes at most 16 MiB beyond the last one.
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -16,10 +20,10 @@ use iono_vpn_protocol::{Mode, Terms};
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
-/// How long a pass is served after the exit has last seen its channel. A notice that the exit has missed frees the
-/// money after three days, so this leaves two days to redeem.
+/// How long a pass is served after the exit has last seen its channel. The user can give notice on the channel, and
+/// take the money back three days later. If the exit has missed that notice, this limit leaves it two days to redeem.
 const SERVED_WITHOUT_CHAIN: Duration = days(1);
-/// How long a closed pass is watched for a re-org, and a pass that the chain does not show for its return.
+/// How long the exit goes on reading a channel that is closed or missing, since a re-org may bring it back.
 const WATCHED_FOR: Duration = days(3);
 
 /// All that the exit stores of a pass, besides its bytes.

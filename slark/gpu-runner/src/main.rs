@@ -47,7 +47,7 @@ struct Cli {
 fn main() -> Result<()> {
     let cli = Cli::parse();
     default_to_nvidias_driver();
-    // The first process of a container has to handle them itself.
+    // The first process of a container ignores these signals unless it handles them itself.
     let signals = SigSet::from_iter([Signal::SIGTERM, Signal::SIGINT]);
     signals.thread_block().context("cannot handle signals")?;
     thread::spawn(move || {
@@ -55,7 +55,7 @@ fn main() -> Result<()> {
         process::exit(0);
     });
     if cli.stdin {
-        // Whoever asked may have gone: then there is nobody who could be told.
+        // An error is ignored, since it may mean that the asker has gone, and there is nobody else to tell.
         let _ = serve(io::stdin().lock(), io::stdout());
         // The folder itself stays, empty, where the one above it belongs to somebody else.
         let _ = cli.remove.map(fs::remove_dir_all);
@@ -63,6 +63,7 @@ fn main() -> Result<()> {
     }
     let listener =
         TcpListener::bind(cli.listen).with_context(|| format!("cannot listen on {}", cli.listen))?;
+    // Each connection's thread holds a clone, so the reference count is the number of connections plus one.
     let connections = Arc::new(());
     for stream in listener.incoming() {
         match stream {

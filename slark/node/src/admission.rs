@@ -81,7 +81,7 @@ impl Caller {
     }
 }
 
-/// Reads a body without a signature. `needs` is the longest one that makes sense for a slot.
+/// Reads a body without a signature. `needs` gives the length of the longest body that makes sense for a slot.
 pub(crate) async fn read_unsigned(
     node: &Node,
     request: Request,
@@ -96,8 +96,8 @@ pub(crate) async fn read_unsigned(
     if open.is_empty() {
         return Err(api_error::unknown_slot());
     }
-    // From rules 3 on every node signs its requests, so only a slot under earlier rules justifies a long body without a
-    // signature.
+    // From version 3 of the rules of challenges on, every node signs its requests. So only a slot under an earlier
+    // version justifies a long body without a signature.
     let limit = open.iter().filter(|slot| !slot.has_rules_3()).map(|slot| needs(slot)).max();
     let limit = limit.ok_or_else(|| unauthorised("a long body needs an operator's signature in the head"))?;
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();

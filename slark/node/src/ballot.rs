@@ -1,4 +1,7 @@
 //! This operator's ballot, and its way to the operator whose turn it is.
+//!
+//! A *ballot* has an operator's votes on the providers that it has checked in a slot. The time after the slot is
+//! divided into *turns*. In each, one operator is the *submitter*, which collects the ballots and sends the report.
 
 use std::time::Duration;
 

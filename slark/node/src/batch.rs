@@ -24,7 +24,8 @@ pub(crate) async fn largest(
 ) -> Result<usize> {
     let block = node.provider.get_block_by_number(BlockNumberOrTag::Latest).await?;
     let block_gas = block.context("the RPC has no block")?.header.gas_limit;
-    // One that fills a block waits long for it, and the sender adds a fifth.
+    // A transaction that fills a block waits long to be included, so this one takes at most half. The sender adds a
+    // fifth to the estimate, which has to fit too.
     let gas = GAS_CAP.min(block_gas / 2) / 6 * 5;
     let fits = |count| {
         let call = call(count);

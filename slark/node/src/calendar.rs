@@ -2,6 +2,9 @@
 //!
 //! The rules in `iono-challenge` and `iono-measurements` count plain seconds, as the contracts do. They compute all
 //! times, and this module only converts them.
+//!
+//! A *slot* is the 24th part of an era, an hour by default, and has one report on providers. A challenged provider
+//! first collects the operators' *secrets*, from which its puzzle follows, and then answers their *questions* about it.
 
 use std::time::Duration;
 
@@ -42,7 +45,7 @@ pub(crate) struct SlotTimes {
     pub(crate) secrets_until: Timestamp,
     /// When all operators ask their questions.
     pub(crate) answers_at: Timestamp,
-    /// Until when operators wait for the solution of a provider with a speed.
+    /// Until when operators go on asking a provider that has registered a speed. Other providers get less time.
     pub(crate) last_question: Timestamp,
     /// The end of the slot, and the start of the next one.
     pub(crate) end: Timestamp,

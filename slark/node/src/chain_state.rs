@@ -35,13 +35,15 @@ pub(crate) struct ChainState {
     pub(crate) ledger: Ledger,
     /// The newest reports by slot.
     pub(crate) reports: BTreeMap<u64, Arc<Reported>>,
-    /// Slots whose reports have to be continued, with the number of results that are applied.
+    /// The slots whose report was too large to be applied in one transaction, each with the number of results that are
+    /// applied so far.
     pub(crate) incomplete: BTreeMap<u64, u64>,
     /// Whether the last block that was applied was the chain's newest.
     pub(crate) is_current: bool,
     /// The time of the last block that was followed; 1970 in states that were derived from the store. A rest on a fast
     /// chain lets it fall behind by up to [`iono_chain::MAX_REST`], but never at the start of a slot.
     pub(crate) time: Timestamp,
+    /// The first block whose logs are not applied yet.
     next: u64,
 }
 

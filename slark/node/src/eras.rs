@@ -1,5 +1,6 @@
-//! The records of the era that is due and of the latest closed one. They are derived here, so that requests from outside
-//! cause no work.
+//! Derives the records of the era that is due to be closed, and of the latest closed one. An era has a *record* for
+//! each provider and license, from which rewards follow, and operators sign a *summary* of them. A background task
+//! derives them, so that requests from outside cause no work.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -82,6 +83,7 @@ impl Eras {
             });
         }
         metrics::gauge!("iono_slark_closed_era").set(summary.map_or(0, |summary| summary.era));
+        // A closed era has no records here if the operators have signed others than follow from this node's logs.
         metrics::gauge!("iono_slark_era_differs").set(u8::from(summary.is_some() && self.closed.is_none()));
     }
 }

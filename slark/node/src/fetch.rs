@@ -1,5 +1,9 @@
 //! Gets the ballots that a proposal names. Each comes from its author, so that all operators share the sending, and
 //! only otherwise from the submitter.
+//!
+//! After a slot, one operator, the *submitter*, proposes a report. Its proposal only *names* the ballots that it has
+//! counted, each by its author and a hash. An operator needs the ballots themselves to count them again before it
+//! signs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +56,8 @@ async fn fetch(node: &Node, slot: &Arc<ActiveSlot>, submitter: u32, name: Ballot
     fetched.with_context(|| format!("the submitter did not send the ballot of operator {author}"))
 }
 
-/// A member whose ballot is not among these names, although it is here or its author sends it. It is kept for the next turn.
+/// Finds a member whose ballot the proposal leaves out, although this node has it or can fetch it from its author. A
+/// fetched ballot is kept for the next turn.
 pub(crate) async fn find_omitted(node: &Node, slot: &Arc<ActiveSlot>, names: &[BallotName]) -> Option<u32> {
     let members = slot.set.members.iter().map(|member| member.operator);
     let omitted: Vec<u32> =
@@ -70,7 +75,8 @@ async fn fetch_from_author(node: &Node, slot: &Arc<ActiveSlot>, author: u32) -> 
     fetch_from(node, slot, author, author, timeout).await
 }
 
-/// Keeps any valid ballot of the author, since a source sends it only twice.
+/// Fetches the ballot of `author` from `source`. Any valid one is kept, even if the proposal names another, since a
+/// source sends this node each ballot only twice.
 async fn fetch_from(
     node: &Node,
     slot: &Arc<ActiveSlot>,

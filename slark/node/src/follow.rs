@@ -44,7 +44,7 @@ impl ChainHandler for ChainFollower {
         fail_point("slark.after_commit");
         match update {
             Update::Blocks { from, to, logs, timestamp, .. } => {
-                // Not the next one after a re-org, or when an update failed meanwhile.
+                // After a re-org or a failed update, these blocks do not continue the state. It is then derived anew.
                 if !self.state.borrow().is_before(*from) {
                     self.state.send_replace(self.history.before(*from).await?);
                 }

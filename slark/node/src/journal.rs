@@ -16,8 +16,8 @@ struct Signed {
     digest: B256,
 }
 
-/// Stores the report that is about to be signed; an error when another one was signed in this turn. Not for several
-/// reports at the same time.
+/// Stores the report that is about to be signed. Fails if another one was signed in this turn. It reads and then
+/// writes, so callers must not run it for two reports at the same time.
 pub(crate) async fn record(
     store: &SharedStore,
     slot: u64,
@@ -28,7 +28,7 @@ pub(crate) async fn record(
     let (key, signing) = (format!("{slot}:{turn}"), Signed { slot, turn, seed, digest });
     if let Some(document) = store.document(NAMESPACE, &key).await? {
         let signed: Signed = document.parse()?;
-        // After a re-org another report is right.
+        // A re-org can give the slot another seed. Its report is then another one, which may be signed too.
         ensure!(
             signed.seed != seed || signed.digest == digest,
             "another report of slot {slot} was signed in turn {turn}"

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) enum Judgement {
     /// The provider's answer proves all that was asked.
     Passed,
-    /// The provider lacks the resources in `missing`.
+    /// The provider lacks the resources whose bits are set in `missing`: 1 CPU, 2 memory, 4 disk, 8 GPU.
     Failed { missing: u8 },
     /// The provider had no answer in time.
     NotReady,
@@ -35,7 +35,7 @@ impl Judgement {
 /// What an attempt has led to.
 pub(crate) enum Attempt {
     Judged(Judgement),
-    /// The answer proves too little; the next one may prove all.
+    /// The answer does not prove the resources with these bits. The next answer may prove all.
     Lacks(u8),
     /// The provider is still at work, or does not know the slot yet.
     NotReady,

@@ -1,4 +1,6 @@
 //! When a keeper begins. It waits a turn for each keeper before it, and longer for as long as another one is at work.
+//!
+//! A *keeper* is a node that sends an era's records to the chain. Any node may, and two at the same time waste gas.
 
 use std::time::Duration;
 
@@ -39,7 +41,8 @@ impl Wait {
         self.seen = progress;
     }
 
-    /// Notes what others have done: each record earns them some time.
+    /// Extends the wait for the records that other keepers have applied since the last call. All records of an era
+    /// together extend it by a quarter of an era. The wait begins anew when another era has been closed.
     pub(crate) fn note_others(&mut self, now: Timestamp, progress: Progress, era_length: Duration) {
         let seen = std::mem::replace(&mut self.seen, progress);
         let applied = progress.applied.saturating_sub(seen.applied);

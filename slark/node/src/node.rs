@@ -108,13 +108,15 @@ impl Node {
         self.number()
     }
 
-    /// The operators of an era in the sequence in which they send what anybody may send; another one in each era.
+    /// The order in which an era's operators take turns at the transactions that anybody may send. Each era has another
+    /// order.
     pub(crate) fn turns_in(&self, era: u32) -> Vec<u32> {
         let set = self.state.borrow().network.operators.set_at(era);
         set.map(|set| aggregators(&set, B256::from(U256::from(era)))).unwrap_or_default()
     }
 
-    /// Number of operators whose turn comes before this node's; all of them if it is none.
+    /// The number of operators whose turn comes before this node's. A node outside the era's set comes after all of
+    /// them.
     pub(crate) fn operators_before(&self, era: u32) -> u32 {
         let own = self.number();
         self.turns_in(era).into_iter().take_while(|other| Some(*other) != own).count() as u32

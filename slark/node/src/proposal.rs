@@ -1,5 +1,8 @@
-//! A report that the operator whose turn it is proposes to the others before rules 3. It has all ballots, so that
-//! everybody counts them, and it is signed, so that nobody else can use up the others' signatures of the turn.
+//! How an operator proposes a slot's report to the others, before version 3 of the rules of challenges. After a slot
+//! the operators take *turns* as its *submitter*, which collects the ballots and asks for signatures.
+//!
+//! The proposal has all ballots, so that each operator can count them itself. An operator signs only one report in a
+//! turn, so the submitter signs its proposal, and nobody else can use up those signatures.
 
 use alloy::primitives::{B256, Bytes, keccak256};
 use iono_bls::{PublicKey, SecretKey, Signature};

@@ -47,7 +47,8 @@ pub(crate) struct ProviderCheck {
     pub(crate) target: Target,
     /// When the parts of the challenge begin here.
     pub(crate) times: SlotTimes,
-    /// Shows the provider that requests are from this operator.
+    /// This operator's signature of its *seat*, the right to vote on this provider in this slot. It shows the provider
+    /// who sends a request.
     seat: OnceLock<Vec<u8>>,
     seen: Mutex<Observation>,
 }
@@ -72,6 +73,8 @@ impl ProviderCheck {
         seen: Option<Observation>,
     ) -> Self {
         let seen = seen.unwrap_or_else(|| Observation { seed: slot.plan.seed, ..Observation::default() });
+        // From version 3 of the rules on, the challenge moves to a later time if this node has learned the slot's seed
+        // late.
         let seed_known_at = if slot.plan.rules < SPEED_RULES { Timestamp::EPOCH } else { now() };
         let times = node.calendar().times_from_seed(slot.plan.slot, seed_known_at);
         let seat = OnceLock::new();

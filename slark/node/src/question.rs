@@ -90,7 +90,9 @@ impl<'a> Question<'a> {
         client.ok().filter(|_| has_passed)
     }
 
-    /// What a judgement means under the era's rules.
+    /// What a judgement means under the era's rules. Before version 3, a provider that was not ready has failed its
+    /// whole task. From version 3 on, one without a proof is excused if leases have taken its room during the slot.
+    /// `missing` has a bit for each resource that it lacks, and is 0 if it was only not ready.
     fn by_rules(&self, judgement: Judgement) -> Judgement {
         let ProviderCheck { slot, target, times, .. } = self.check;
         let missing = match judgement {
@@ -129,6 +131,7 @@ impl<'a> Question<'a> {
 
     async fn attempt(&mut self, client: &Client) -> Attempt {
         let check = self.check;
+        // Measure the round trip before the question is due. An error without a code is no answer of the provider.
         let mut round_trip = Duration::MAX;
         for _ in 0..MEASURED_REQUESTS {
             let started = Instant::now();
@@ -168,8 +171,8 @@ impl<'a> Question<'a> {
             ChallengeState::Failed => {
                 self.on_failure(status.reason.is_some_and(|reason| reason.code == LEASE_FIRST))
             }
-            // The provider has too few secrets to begin. That is its own fault if it refused ours, and may otherwise be
-            // that of the other operators.
+            // The provider has too few secrets to begin. That is its own fault if it refused this operator's secret,
+            // and may otherwise be the fault of the other operators.
             ChallengeState::Gathering
                 if !target.are_enough_secrets(&status.secrets) && !self.has_rules_3() =>
             {

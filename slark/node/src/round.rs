@@ -1,4 +1,10 @@
-//! One round with a provider that has a registered speed. Only this node's clock counts: it runs from the nonce to the claims.
+//! One round of questions to a provider that has a registered speed. Only this node's clock counts: it runs from
+//! sending the nonce until the claims arrive.
+//!
+//! The provider may split its task into *parts*, for several machines. After the nonce, all parts make a short *walk*
+//! through their memory and answer at once, so that they cannot use the same memory one after another. Then they *work*
+//! for some seconds. A *claim* says how much a part has done. This node compares the claims with the registered speed,
+//! and verifies the proofs of some parts that it draws in secret.
 
 use std::time::{Duration, Instant};
 
@@ -29,7 +35,7 @@ struct TimedClaims {
 }
 
 impl RoundQuestion<'_> {
-    /// Uses up the last of the nonces once the provider knows it.
+    /// Runs one round. It takes the last of the `nonces` once it has joined the round, so the next attempt has another.
     pub(crate) async fn ask(&self, nonces: &mut Vec<B256>) -> Attempt {
         self.try_ask(nonces).await.unwrap_or_else(|error| {
             tracing::debug!(provider = %self.check.provider, %error, "a round has no answer");
@@ -48,6 +54,8 @@ impl RoundQuestion<'_> {
         let Some(nonce) = nonces.pop().filter(|_| covers(task, &parts, terms.max_parts)) else {
             return Ok(Attempt::Judged(Judgement::NotReady));
         };
+
+        // Send the nonce, and time both answers.
         let sent = Instant::now();
         let walks = client.ask_round(slot, operator, round, nonce).await?;
         let walks = TimedClaims::read(&walks, sent.elapsed(), &parts)?;
@@ -58,6 +66,7 @@ impl RoundQuestion<'_> {
             receipt.ok_or_else(|| ClientError::Malformed("its hot key has not signed it".to_owned()))?;
         check.note(|seen| seen.answer = Some(receipt)).await;
 
+        // Check that the claims are enough for the time that they took.
         let (done, is_split) = (work.of(&parts), parts.len() > 1);
         let missing = terms.pace.judge(task, &done, work.response);
         if missing != Some(0) {
@@ -68,10 +77,13 @@ impl RoundQuestion<'_> {
             tracing::debug!(provider = %check.provider, response = ?walks.response, "the short walk is late");
             return Ok(Attempt::NotReady);
         }
+
+        // Check that the claims are true, by the proofs of the drawn parts.
         let mut drawn = Vec::new();
         for (part, with_disk) in parts_to_verify(&done) {
             let fetch = || client.part_proof(slot, operator, round, part);
-            // Another round would be another draw, for a provider that withholds what it has made up.
+            // A missing proof ends the questions. Otherwise a provider could withhold the proof of a part that it has
+            // made up, and hope that the next round draws other parts.
             let Ok(proofs) = fetch().or_else(|_| fetch()).await else {
                 return Ok(Attempt::Judged(Judgement::NotReady));
             };

@@ -1,5 +1,9 @@
 //! The operator's secrets (SP-41). They derive from one seed in the store. `SlarkRegistry` has the tip of the present
 //! hash chain; the next chain is made before that one ends.
+//!
+//! Puzzles and nonces follow from these secrets, so an operator commits to them in advance. They form a *hash chain*,
+//! whose last hash is its *tip*. An *anchor* is a tip in the registry, with the slot from which it counts. "Chain"
+//! means such a hash chain here.
 
 use alloy::primitives::{B256, hex};
 use anyhow::{Context as _, Result};
@@ -11,7 +15,8 @@ use zeroize::Zeroizing;
 
 const SEED: (&str, &str) = ("secrets", "seed");
 const CHAINS: &str = "secret_chain";
-/// Slots that a new chain is for: half a year of hours. Everybody who checks a secret hashes up to twice as often.
+/// Slots that a new chain is for: half a year of hours. A slot has two secrets, so checking one against the tip takes
+/// up to twice this many hashes.
 const SLOTS: u64 = 24 * 182;
 
 /// A chain that was made.
@@ -66,7 +71,7 @@ impl Secrets {
         self.chains.read().iter().any(|(_, chain)| chain.tip() == tip)
     }
 
-    /// Tip of the newest chain, if it was made but is not `present`, the newest one on the chain.
+    /// The tip of the newest hash chain, unless that is already `present`, the registry's newest anchor.
     pub(crate) fn unused_tip(&self, present: Option<Anchor>) -> Option<B256> {
         let newest = self.chains.read().last().map(|(_, chain)| chain.tip());
         newest.filter(|tip| present.is_none_or(|anchor| anchor.tip != *tip))

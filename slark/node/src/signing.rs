@@ -1,4 +1,7 @@
 //! Counts ballots and signs the report that follows from them.
+//!
+//! The time after a slot is divided into *turns*, in each of which one operator may submit the report. An operator
+//! signs only one report in a turn, and stores that fact first, so that it holds after a restart too.
 
 use std::sync::Arc;
 

@@ -1,4 +1,8 @@
 //! A slot whose providers are checked, or whose report is made.
+//!
+//! The *plan* says which providers are checked in the slot, and which operators have a *seat*, which is a vote, at
+//! each. An operator's votes form its *ballot*. The time after the slot is divided into *turns*. In each, one operator
+//! is the *submitter*, which collects the ballots, has the others sign the report, and sends it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -28,9 +32,9 @@ const DOWNLOADS: u8 = 2;
 /// What another operator may have this one do only a few times.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Use {
-    /// Read a ballot or a proposal.
+    /// The other operator sends a ballot or a proposal, which this node reads.
     Upload { turn: Option<u64> },
-    /// Send a ballot.
+    /// The other operator fetches the ballot of `author` from this node.
     Download { author: u32 },
 }
 
@@ -126,7 +130,8 @@ impl ActiveSlot {
         Some(since_end.as_secs() / self.times.turn.as_secs())
     }
 
-    /// Whether all operators run a release that signs its requests and knows compact ballots.
+    /// Whether the slot has version 3 or later of the rules of challenges. All operators then run a release that signs
+    /// its requests and knows compact ballots.
     pub(crate) fn has_rules_3(&self) -> bool {
         self.plan.rules >= 3
     }
@@ -177,8 +182,9 @@ impl ActiveSlot {
         self.ballots.lock().get(&operator).cloned()
     }
 
-    /// Keeps a valid ballot, unless its operator has one here: that may be proposed already. Returns
-    /// whether a report of this operator in this turn will count it.
+    /// Keeps a valid ballot. If its operator has one here already, that one stays, since a proposal may have named it.
+    /// Returns false if this node has already counted the ballots for its report in `turn`, so that this one is too
+    /// late.
     pub(crate) fn add_ballot(&self, ballot: Ballot, turn: Option<u64>) -> bool {
         // Both are locked, so that no ballot is added while they are counted.
         let (counted_in, mut ballots) = (self.counted_in.lock(), self.ballots.lock());

@@ -1,4 +1,7 @@
 //! The work of one slot: checks this operator's providers while it lasts, then helps to make its report.
+//!
+//! After the slot, the operator's votes form its *ballot*, and the operators take *turns* as the *submitter*, which
+//! collects the ballots and sends the report.
 
 use std::sync::Arc;
 
@@ -35,7 +38,7 @@ async fn work(node: &Arc<Node>, slot: &Arc<ActiveSlot>) {
     }
     let secrets = SlotSecrets::of(node, slot, operator);
     match secrets {
-        // What has not ended by then is too late.
+        // A check that has not ended with the slot is too late for the ballot, and is cancelled.
         Some(secrets) => tokio::select! {
             () = check_providers(node, slot, operator, secrets) => {}
             () = sleep_until(slot.times.end) => {}

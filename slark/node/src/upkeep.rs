@@ -112,6 +112,7 @@ impl Upkeep {
         Ok(())
     }
 
+    /// The calls that apply the rest of reports which were too large for one transaction.
     fn continuations(&self) -> Vec<Job> {
         let (state, manager) = (self.node.state.borrow(), self.node.deployment.domain.manager);
         let job = |(slot, applied): (&u64, &u64)| {
@@ -125,6 +126,8 @@ impl Upkeep {
         state.incomplete.iter().filter_map(job).collect()
     }
 
+    /// This operator's proof that its node still runs, if one is due. Without such proofs, others can remove it from
+    /// the set.
     fn keep_alive(&self, era: u32) -> Option<Job> {
         let (node, operator) = (&self.node, self.node.number()?);
         let network = &node.state.borrow().network;
@@ -140,6 +143,7 @@ impl Upkeep {
         Some(Job { is_shared: false, ..Job::shared(format!("keep-alive:{era}"), registry, &call) })
     }
 
+    /// The removal of a member that has not proven for 14 eras that its node runs, if there is one.
     fn lapse(&self, era: u32) -> Option<Job> {
         let network = &self.node.state.borrow().network;
         let (operator, alive) = network.presence.lapsed(&network.operators.set_at(era + 1)?, era)?;
@@ -148,6 +152,7 @@ impl Upkeep {
         Some(Job::shared(format!("lapse:{operator}:{era}"), self.node.deployment.registry, &call))
     }
 
+    /// The releases of seized stake whose time of being held is over. Only a keeper sends them.
     async fn releases(&mut self, time: Timestamp) -> Result<Vec<Job>> {
         let book = &self.node.deployment.book;
         let Some((arbiter, penalties)) = book.arbiter.zip(book.penalties).filter(|_| self.is_keeper) else {

@@ -43,7 +43,7 @@ struct Cli {
 
 fn main() -> Result<()> {
     let cli = Cli::parse();
-    // The first process of a container has to handle them itself.
+    // The first process of a container ignores these signals unless it handles them itself.
     let signals = SigSet::from_iter([Signal::SIGTERM, Signal::SIGINT]);
     signals.thread_block().context("cannot handle signals")?;
     thread::spawn(move || {
@@ -51,7 +51,7 @@ fn main() -> Result<()> {
         process::exit(0);
     });
     if cli.stdin {
-        // Whoever asked may have gone: then there is nobody who could be told.
+        // An error is ignored, since it may mean that the asker has gone, and there is nobody else to tell.
         let _ = Server::new(cli.disk).talk(io::stdin().lock(), io::stdout());
         if let Some(folder) = cli.remove {
             // The folder itself stays, empty, where the one above it belongs to somebody else.

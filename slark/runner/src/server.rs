@@ -127,7 +127,7 @@ impl Server {
         if let Some(solved) = self.solved.lock().as_ref().filter(|solved| solved.puzzle == *puzzle) {
             return Ok(solved.solver.commitment().clone());
         }
-        // Its memory is needed for the next one.
+        // The last puzzle is dropped first, since the new one needs its memory.
         self.solved.lock().take();
         let solver = Solver::solve(puzzle, &self.folder, deadline)?;
         let commitment = solver.commitment().clone();

@@ -4,6 +4,9 @@
 //! A *request* is made on the chain and has reserved its price there, so a transaction has to end it in any case. A
 //! *signed* call comes over HTTP and gets its answer there, so it is only counted, and settled later with many others.
 //! A *trigger* needs a transaction only if it has something to deliver.
+//!
+//! In a round each node shows its answer to the others in a message, its *reveal*. The *report* is the agreed result,
+//! with the bill and the nodes to pay.
 
 use std::time::Duration;
 

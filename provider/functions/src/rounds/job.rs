@@ -29,9 +29,11 @@ impl Job {
         }
     }
 
-    /// The id that the code gets. A trigger that is repeated must send the same requests with the same
-    /// idempotency keys. Code without hosts gets that of the report, so that a committee can run it again.
+    /// The call's id as the function's code sees it. `has_hosts` says whether the code may send outbound requests.
     pub(super) fn id_for_code(&self, has_hosts: bool) -> B256 {
+        // A trigger that has waited gets a call with a later time, and so with another id. The idempotency keys of
+        // outbound requests follow from the id and must stay the same, so code with hosts sees the first id. Other code
+        // sees the id of the reported call, so that a committee can run it again.
         match &self.origin {
             Origin::Trigger { first_id, .. } if has_hosts => *first_id,
             _ => self.call.id(),

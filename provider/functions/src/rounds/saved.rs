@@ -1,5 +1,6 @@
-//! This node's reveals for calls on the chain. After a restart it has to send the same reveal again, since a second,
-//! different one would exclude it from the round.
+//! Stores this node's *reveals* for calls on the chain. A reveal is the message in which a node shows its answer to the
+//! others. After a restart the node has to send the same reveal again, since a second, different one would exclude it
+//! from the round.
 
 use std::collections::HashMap;
 

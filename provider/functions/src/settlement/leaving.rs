@@ -1,4 +1,5 @@
-//! Keeps a node from leaving while it may still be paid. Its ledgers go with it, and they have the callers' signatures.
+//! Keeps a node from leaving its version while it may still be paid. A node that leaves deletes its ledgers, and with
+//! them the callers' signatures that a settlement needs.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! When a node settles an account.
+//! When a node settles an account. An *account* is a payer's budget between two withdrawals. The nodes count the calls
+//! that need no transaction, and a *settlement* has the budget pay one node for them.
 //!
 //! A settlement costs the node gas that nobody repays, so it lets small sums grow. But a sum that waits can be
 //! lost: the payer can withdraw, and another version can spend the budget. So the greater that danger, the smaller
@@ -12,6 +13,9 @@
 //! If so, it has a quorum sign its total, and settles unless what they sign is no more than the gas costs.
 //!
 //! All amounts are in the smallest unit of the function's token.
+//!
+//! Each settlement of the current version also sets a part of the budget aside for that version's later settlements.
+//! This is the *reserve*, and only one version has it at a time.
 
 use std::time::Duration;
 
@@ -144,8 +148,8 @@ pub(super) fn exceeds_minimum(due: U256, one_dollar: U256, urgency: Urgency) -> 
     urgency != Urgency::Routine || due > one_dollar
 }
 
-/// Whether a sum is worth the gas of its settlement. The sum has to be above a multiple of what the settlement's gas
-/// costs. So no node ever settles at a loss.
+/// Whether a sum is worth the gas of its settlement. `break_even` is what the node has to earn to pay for that gas. The
+/// sum has to be above a multiple of it, so no node ever settles at a loss.
 pub(super) fn is_worth_gas(due: U256, break_even: U256, urgency: Urgency) -> bool {
     let multiple: u64 = match urgency {
         Urgency::LastChance => 1,

@@ -22,7 +22,8 @@ pub(crate) struct Timers {
     pub(super) next_claim_at: Timestamp,
     /// When the node last saw its lease active. `None` while the lease is active.
     pub(super) lease_lost_at: Option<Timestamp>,
-    /// For each budget, when the day until its next settlement began.
+    /// For each budget, when a quorum last signed this node's total, or else when the node first looked at the account.
+    /// A day later, a smaller sum is worth a settlement.
     day_starts: BTreeMap<B256, Timestamp>,
 }
 

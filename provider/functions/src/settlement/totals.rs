@@ -87,14 +87,16 @@ impl Totals {
         bail!("the nodes sign no common total")
     }
 
-    /// The statements of the peers that answer. Each also has the totals of the calls before `period`.
+    /// Asks the peers what each node has earned from the account by their count, and returns the answers that come.
+    /// Each also has the totals of the calls before `period`, which is the number of a span of ten minutes.
     pub(super) async fn statements_of_peers(&self, account: Account, period: u64) -> Vec<Statement> {
         let request = StatementRequest { account, before: period, token: None };
         let answers = self.version.state().peers.ask_all(wire::STATEMENT, &request).await;
         answers.into_iter().map(|(_, statement)| statement).collect()
     }
 
-    /// What `node` has earned by this node's count, or by what the others vouch for if that is more.
+    /// What `node` has earned by this node's count, or by what the others vouch for if that is more. An amount is
+    /// *vouched for* if more nodes have counted that much than may lie.
     async fn earned(&self, account: Account, node: usize) -> U256 {
         let own_totals = self.accounts.totals(&account);
         let statements = self.statements_of_peers(account, 0).await;

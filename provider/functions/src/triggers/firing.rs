@@ -1,4 +1,5 @@
-//! A tick, a log or a draw that asks for a call.
+//! One occasion on which a trigger asks for a call: a *tick* of a schedule, a contract's log, or a random *draw* by a
+//! block's hash.
 
 use alloy::primitives::{B256, Bytes};
 use iono_time::Timestamp;
@@ -14,7 +15,8 @@ pub(super) struct Firing {
     pub(super) version: B256,
     /// The number of the version that took calls when the trigger fired.
     pub(super) version_number: u32,
-    /// Names its trigger with the filter, in the same way in every version.
+    /// The id of the trigger that has fired. It covers the trigger's filter on topics, and is the same in every
+    /// version.
     pub(super) trigger: B256,
     pub(super) cause: Cause,
     /// When the trigger fired.

@@ -156,7 +156,8 @@ impl Queue {
     pub(super) fn forget_ended(&mut self, head_block: u64, margins: Margins) {
         let kept_blocks = margins.kept_blocks();
         let searched = self.progress.searched.clone();
-        // A takeover that is repeated finds the logs of versions that this provider has not served.
+        // A version that this provider has not served has no search here, so its logs came from a takeover. A takeover
+        // that is repeated would add them again, so they stay until all takeovers are done.
         let are_takeovers_done = searched.keys().all(|version| self.progress.taken_over.contains(version));
         self.remove_where(|Entry { firing, end, .. }| {
             let is_final = end.is_some_and(|end| end.block + kept_blocks < head_block);
@@ -258,6 +259,7 @@ impl Queue {
         let without_queue = reports.iter().filter(|report| report.is_none()).count();
         for nonce in asked {
             let Some(Entry { firing, end: None, .. }) = self.entries.get(nonce) else { continue };
+            // A peer is *done* with the trigger if it has searched the trigger's block, and does not have it open.
             let is_done = |report: &&QueueReport| {
                 let may_still_get_it = report.is_taking_over && firing.version != timing.version;
                 // The chain answers for a delivery. The peer may not have seen the re-org that has undone it.

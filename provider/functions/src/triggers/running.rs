@@ -39,8 +39,9 @@ struct Running {
 /// What has become of a trigger that was due. The texts say why it waits.
 enum Start {
     Done,
-    /// Its long output needs cheaper gas than the others, which go on.
+    /// This trigger waits for cheaper gas, because its output is long. The other triggers go on.
     WaitsAlone(String),
+    /// This trigger waits, and so do all later ones.
     AllWait(String),
 }
 
@@ -120,14 +121,16 @@ impl RunningCalls {
         };
         let first_call = self.first_call(&firing).await?;
         let call = Call { version: self.version.id, time: call_time.as_secs(), ..first_call };
-        // It may have been delivered while this node was away, or by a call with another time. It then
-        // must not wait for gas or money.
+        // The trigger may have been delivered while this node was away, or by a call with another time. It is then
+        // finished, and must not wait for gas or money.
         let context = &self.version.context;
         let block = context.head_block().await;
         if !context.book.isOpen(contract::to_call(&call)).block(block).call().await? {
             self.queue.lock().finish(call.nonce);
             return Ok(Start::Done);
         }
+
+        // The trigger waits if delivering its result could be a loss, or if the budget does not cover the call.
         if let Some(obstacle) = self.version.gas_obstacle(&call, output_bytes).await? {
             let why = obstacle.to_string();
             return Ok(if output_bytes == 0 { Start::AllWait(why) } else { Start::WaitsAlone(why) });

@@ -1,4 +1,8 @@
 //! Finds the ticks, logs and draws of a version, and adds them to the queue. All nodes find the same.
+//!
+//! A *tick* is a second at which a schedule fires, and a *draw* is a block whose hash fires a random trigger. The
+//! *feed* follows the chain for all functions of the provider. On a fast chain it *rests* while the provider is idle:
+//! it reads no blocks for up to 45 seconds, unless an event or this search needs one.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
@@ -32,7 +36,8 @@ const MAX_TICK_DELAY: Duration = Duration::from_mins(1);
 /// The most new blocks of one search. It stands for no time: it limits the memory and the requests of a node that
 /// catches up, and such a node searches again at the next head.
 pub(super) const MAX_NEW_BLOCKS: u64 = 256;
-/// The longest rest of a node with a trigger on logs. Their contracts are not followed, so they end no rest.
+/// The longest rest of a node with a trigger on logs. The feed does not follow the contracts of such triggers, so their
+/// logs cannot end a rest.
 const LOG_SEARCH_INTERVAL: Duration = Duration::from_secs(2);
 /// How far ahead ticks are looked for. A later one is seen from a later head.
 const TICK_HORIZON: Duration = MAX_REST.saturating_mul(2);
@@ -170,7 +175,8 @@ impl Search {
         self.queue.lock().progress.searched.insert(self.version.id, searched);
     }
 
-    /// Whether the queue may have logs that a re-org has removed.
+    /// Whether the queue may have logs that a re-org has removed. `rollbacks` counts the re-orgs that the feed has
+    /// seen, so this is true after one, and after a start, until a search succeeds.
     pub(super) fn is_behind_reorg(&self, head: Head) -> bool {
         self.last_head.is_none_or(|last| last.rollbacks != head.rollbacks)
     }
@@ -217,6 +223,7 @@ impl Search {
         // Earlier draws would be too late for an audit.
         let oldest_draw = confirmed_block.saturating_sub(margins.reorg_blocks).max(*blocks.start());
 
+        // Find what has fired in these blocks while the version took calls.
         let mut found = self.logs_in(sources, &blocks).await?;
         for source in sources {
             if let Trigger::Random(mean_blocks) = source.trigger {
@@ -383,8 +390,9 @@ fn goes_on_after_end(last_deadline: Timestamp, caught_up_at: Timestamp, now: Tim
     caught_up_at <= last_deadline && now <= last_deadline + MAX_WAIT
 }
 
-/// The blocks of the next search. `None` if the chain is so much shorter than what was searched that the search
-/// would find triggers which have ended and are forgotten.
+/// The blocks of the next search. It repeats some blocks of the last one, and skips those that are more than
+/// `max_late_blocks` old, whose triggers could no longer run. `None` if the chain is so much shorter than what was
+/// searched that the search would find triggers which have ended and are forgotten.
 fn window(
     searched_block: u64,
     confirmed_block: u64,

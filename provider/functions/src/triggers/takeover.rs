@@ -1,8 +1,8 @@
 //! Logs that have fired a trigger may still wait for their calls when a new version replaces the nodes. A provider that
 //! is new to the function has no queue of them, so it *takes them over*.
 //!
-//! It reads the logs from the chain, so the former nodes cannot invent any. They only say which are still open,
-//! since a call without an output leaves no trace there.
+//! It reads the logs from the chain, so the former nodes cannot invent any. Those nodes only say which logs still wait,
+//! since a call without an output leaves no trace on the chain.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -171,9 +171,9 @@ fn as_it_fired(log: Firing, earlier: &[Earlier]) -> Option<Firing> {
     Some(Firing { version: then.id, version_number: then.record.number, ..log })
 }
 
-/// Whether a log still needs a call, by the former nodes' answers. Believes more nodes than may lie. If so many are not
-/// left, it believes most of those that have seen the log. A lie then repeats a call that had no output, and distrust
-/// would lose every call.
+/// Whether a log still needs a call, by the former nodes' answers. It does if more nodes say so than may lie. So many
+/// may no longer answer, so a majority of those that have seen the log is enough too. A lie then only repeats a call
+/// that had no output, whereas distrust would lose every call.
 fn is_open(log: &Firing, reports: &[QueueReport], node_count: usize) -> bool {
     let has_it_open = |report: &&QueueReport| report.open_of_asked.contains(&log.nonce);
     let has_seen_it = |report: &&QueueReport| report.searched_block >= log.block;

@@ -1,4 +1,7 @@
 //! Copies of a database at every 256th write. Nodes with the same writes have the same bytes.
+//!
+//! A node that is behind can restore such a *checkpoint* instead of applying all earlier writes. A *position* says how
+//! far a database has come: the number of its writes, and a hash over them.
 
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
@@ -19,7 +22,8 @@ const KEPT: usize = 2;
 /// The name of the file that lists the checkpoints.
 const LIST: &str = "list";
 
-// The fields in SQLite's header that depend on a file's history. Each has four bytes.
+// The fields in SQLite's header that depend on a file's history. Each has four bytes. A checkpoint has zeros there, so
+// that it has the same hash on all nodes.
 const CHANGE_COUNTER_OFFSET: u64 = 24;
 const VERSION_VALID_FOR_OFFSET: u64 = 92;
 const SQLITE_VERSION_OFFSET: u64 = 96;

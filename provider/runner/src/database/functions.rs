@@ -92,7 +92,7 @@ pub(super) fn replace(
         connection.create_scalar_function(name, arguments, FLAGS, move |context| {
             meter.lock().charge(STEPS_PER_DATE);
             calendar.lock().call(builtin, time_index, context).map_err(|error| match error {
-                // With a message, the code would be lost.
+                // SQLite's error code for a lack of memory would be lost if the error had a message.
                 Error::SqliteFailure(code, _) if code.code == ErrorCode::OutOfMemory => {
                     Error::SqliteFailure(code, None)
                 }
@@ -148,6 +148,8 @@ impl Calendar {
             }
         };
         let now = ValueRef::from(&*now);
+
+        // Replace the arguments that would read this machine's clock or its time zone.
         let mut arguments = Vec::new();
         for index in 0..context.len() {
             let argument = context.get_raw(index);
@@ -163,6 +165,7 @@ impl Calendar {
                 arguments.push(argument);
             }
         }
+        // Without a time, as in `date()`, SQLite would take the present.
         if context.len() == time_index {
             arguments.push(now);
         }

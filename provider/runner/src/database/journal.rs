@@ -1,4 +1,7 @@
 //! The runner's own table in a database: position and answer of the latest writes.
+//!
+//! A write's *position* is its number, a hash over all writes so far, and its block. The answer is kept so that a write
+//! which is sent again gets the same answer, and is not applied twice.
 
 use iono_runner_api::{CallResponse, Position};
 use rusqlite::config::DbConfig;

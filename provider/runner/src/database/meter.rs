@@ -1,4 +1,4 @@
-//! What one call of a database has used, and what it was refused.
+//! Counts the steps that one call of a database has taken, and notes the first forbidden thing that its SQL has tried.
 
 /// What the hooks of a connection have seen of one call.
 #[derive(Default)]
@@ -6,7 +6,7 @@ pub(super) struct Meter {
     pub(super) steps: u64,
     /// The first thing that was refused. It fails the call, and no later step is counted.
     pub(super) refusal: Option<String>,
-    /// Whether the current statement is `ALTER TABLE`.
+    /// Whether the current statement is `ALTER TABLE`, for which SQLite runs checks that a caller may not run itself.
     pub(super) is_altering: bool,
 }
 

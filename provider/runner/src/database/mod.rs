@@ -1,6 +1,11 @@
 //! A database: SQLite behind an ordered log of writes, with the same content on all nodes (SS-4).
 //!
 //! Each write gets a new connection, so that nothing but the file carries over from one call to the next.
+//!
+//! A *position* says how far the database has come: the number of its writes, and a hash over them. A read names the
+//! number of writes after which it wants the state, so that all nodes give the same answer. A *snapshot* is an open
+//! read transaction that keeps a recent state for such reads. A *checkpoint* is a copy of the database's file, from
+//! which another node can restore it. The *journal* is the runner's own table of the latest writes.
 
 mod checkpoints;
 mod functions;
@@ -61,8 +66,8 @@ fn sqlite_code(fault: &anyhow::Error) -> Option<ErrorCode> {
 pub(crate) struct Database {
     folder: PathBuf,
     limits: Limits,
-    /// Locked by writes and restores, before `access`. The connection keeps the WAL open between calls. It is absent
-    /// after a restore that has failed halfway.
+    /// The connection that keeps the WAL open between calls. It is absent after a restore that has failed halfway.
+    /// Writes and restores hold this lock, and take it before `access`.
     keeper: Mutex<Option<Connection>>,
     /// Shared by those who use a connection. Exclusive for work that needs the file or SQLite's memory alone.
     access: RwLock<()>,
@@ -176,7 +181,8 @@ impl Database {
         if answer.output != Err(Failure::OutOfMemory) {
             return Ok(answer);
         }
-        // Other calls share the memory and differ between nodes. Only a try without them counts.
+        // Other calls share SQLite's memory, and differ between nodes. So the read is tried again alone, and only that
+        // answer counts.
         let _alone = self.access.write();
         self.read(call, &query)
     }

@@ -17,7 +17,8 @@ pub(super) fn forbidden(context: AuthContext<'_>, is_altering: bool) -> Option<&
         {
             None
         }
-        // The hook for the largest rowid does not see this table.
+        // After the largest rowid SQLite picks rowids at random, so the sandbox refuses that one in its update hook.
+        // SQLite does not call the hook for this table.
         A::Insert { table_name: "sqlite_sequence" }
         | A::Update { table_name: "sqlite_sequence", column_name: "ROWID" } => {
             Some("a new row of sqlite_sequence")

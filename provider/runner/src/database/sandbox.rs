@@ -1,4 +1,7 @@
 //! What a caller's SQL may do on a connection, and how many steps it may take.
+//!
+//! SQL is metered in *steps*: instructions of SQLite's virtual machine, which unlike time are the same on all nodes. A
+//! call's usage is stated in *units* of 10,000 steps.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -18,6 +21,7 @@ use super::rules::forbidden;
 use crate::outcome::{Limits, Output, error};
 
 const STEPS_PER_UNIT: u64 = 10_000;
+/// SQLite calls the progress handler after every so many steps.
 const STEPS_PER_TICK: u16 = 100;
 /// The price of preparing a statement.
 const STEPS_PER_STATEMENT: u64 = 1_000;
@@ -150,7 +154,7 @@ impl<'a> Sandbox<'a> {
         let mut meter = self.meter.lock();
         if let Some(statement) = &statement {
             meter.charge(STEPS_PER_STATEMENT);
-            // Its rows have addresses of memory.
+            // The rows of `EXPLAIN` have memory addresses, which differ between nodes.
             if statement.is_explain() != 0 {
                 meter.refuse("EXPLAIN");
             }

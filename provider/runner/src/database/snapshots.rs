@@ -1,4 +1,5 @@
-//! Open read transactions at the latest positions, so that nodes at different heads give the same answer to a read.
+//! Keeps the database's recent states readable, each in an open read transaction. A read names the number of writes
+//! after which it wants the state. So nodes that have applied different numbers of writes give the same answer to it.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -20,8 +21,7 @@ struct Snapshot {
     connection: Mutex<Connection>,
 }
 
-/// The open snapshots of the database, oldest first. Old ones are closed at the next write or read; until then, they
-/// hold nothing back.
+/// The open snapshots of the database, oldest first. There is no timer: old ones are closed at the next write or read.
 #[derive(Default)]
 pub(super) struct Snapshots(Mutex<VecDeque<Arc<Snapshot>>>);
 

@@ -30,7 +30,8 @@ pub(super) fn run(
     let mut answer = sandbox.finish(result)?;
     let Ok(output) = &answer.output else { return Ok(answer) };
 
-    // Short answers have their own room. A write that frees space always passes.
+    // The database also stores the write's answer. A long answer counts against the size limit, whereas the file has
+    // extra room for short ones. A write that frees space always passes.
     let stored = if output.len() > MAX_MESSAGE_BYTES { output.len() as u64 } else { 0 };
     if used_bytes(connection)? + stored > limits.memory_bytes.max(bytes_before) {
         answer.output = Err(error(FULL));

@@ -1,4 +1,8 @@
 //! Sends a component's wasi:http requests through the relay, with TLS from here to the server (SS-11).
+//!
+//! All nodes run a call, so a server gets each request several times. A *write*, which is any request but GET and HEAD,
+//! therefore gets an idempotency *key*, by which the server can apply it once. The *relay* is the provider's way out of
+//! the lease, and may refuse a host or a rate of requests.
 
 use std::io;
 use std::sync::Arc;
@@ -78,7 +82,8 @@ impl Client {
     }
 }
 
-/// Keeps the rule that a call's error will name.
+/// Keeps the rule by which a request of the call was refused. If the call then fails, its error names that rule. Of
+/// several rules the first in [`EgressError`] is kept, so that all nodes name the same one.
 #[derive(Default)]
 struct Refusals(Mutex<Option<EgressError>>);
 
@@ -88,7 +93,8 @@ impl Refusals {
         *kept = Some(kept.map_or(refusal, |earlier| earlier.min(refusal)));
     }
 
-    /// Notes why the relay has not connected, and returns the error for the code.
+    /// Notes why the relay has not connected, and returns the error that the function's code gets. `verdict` is the
+    /// text of the relay's refusal.
     fn note_audit_result(&self, verdict: &str) -> Error {
         let Some(refusal) = EgressError::of_verdict(verdict) else { return Error::DestinationUnavailable };
         self.note(refusal);
@@ -100,7 +106,8 @@ impl Refusals {
     }
 }
 
-/// How requests get their keys and their errors. All nodes of a version must do the same, whatever their release.
+/// The format of the function's definition, which says how requests get their keys and their errors. All nodes of a
+/// version must do the same, whatever their release.
 enum Format {
     /// A key is the call's id and the request's number. Every refusal looks the same.
     First {

@@ -1,4 +1,8 @@
 //! Calls of a function that is WebAssembly. Each gets a fresh instance (SS-4).
+//!
+//! The function's code is the *guest*. It is either a WASI *command*, which reads standard input and writes standard
+//! output, or a *component* that exports `run`. Its work is metered in Wasmtime's *fuel*, which unlike time is the same
+//! on all nodes.
 
 mod capture;
 mod clock;
@@ -70,6 +74,8 @@ impl Program {
         let is_command = matches!(self.code, Code::Command(_));
         let guest = Guest::new(&call, caller, is_command, &self.secrets, self.limits, self.client.clone());
         let mut store = Store::new(&self.engine, guest);
+
+        // Limit the guest's memory, work and time.
         store.limiter(|guest| &mut guest.memory);
         let fuel = u64::from(self.limits.units) * FUEL_PER_UNIT;
         store.set_fuel(fuel)?;
@@ -84,6 +90,8 @@ impl Program {
         });
         let _alarm = AbortOnDropHandle::new(tokio::spawn(interrupt(self.engine.clone(), deadline)));
         let ended = Handle::current().block_on(timeout_at(deadline, self.run(&mut store, call.input)));
+
+        // Turn the way in which the guest has ended into the call's answer.
         let id = short(&call.id);
         let guest = store.data();
         log_lines(&id, &guest.log.bytes());

@@ -1,4 +1,6 @@
-//! Leaves out of a write what differs between its copies: a node's own secrets, and what is drawn for each attempt.
+//! Every node sends its own copy of an outbound write, such as a POST, and may retry it. All these copies need the same
+//! idempotency key. So this module removes what differs between them before they are hashed: a node's own secrets in
+//! the URL, and the parts of a body that are chosen anew for each attempt.
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,15 @@
 //! Keeps the records of a vault's snapshots, and deletes the commits that they replace.
+//!
+//! A *snapshot* is a run of commits that states the whole vault again, from after commit `base` up to commit `end`. The
+//! vault signs a record of it. `latest` is the snapshot from which a new machine reads, and `origin` the one at which
+//! the journal begins.
+//!
+//! A holder that is so far behind that the commits it lacks are deleted everywhere *skips* to the origin. It then
+//! cannot know which pieces those commits have freed. So all its pieces are *in doubt* until the snapshot names them
+//! again, and the rest is freed at the snapshot's end.
+//!
+//! A *rollback* is the owner's signed acceptance that the journal's last commits are lost. Snapshots from before it
+//! keep a valid signature, but may belong to those *abandoned* commits.
 
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
@@ -37,6 +48,8 @@ pub(super) async fn take(
     if if_later(offered.latest.as_ref(), kept.latest.as_ref(), key)?.is_some() {
         kept.latest = offered.latest;
     }
+
+    // With a later origin the holder deletes the commits before it, skips to it, or keeps its journal as it is.
     if let Some(origin) = if_later(offered.origin.as_ref(), kept.origin.as_ref(), key)? {
         let has_end = contains(writing, vault, origin.end).await?;
         let is_barred = !has_end && is_abandoned(origin, own_head, &rollbacks);

@@ -1,4 +1,5 @@
-//! Adds and removes devices.
+//! Adds devices to a user's pass, and removes them. The user chooses a device's *id*. A device of WireGuard or OpenVPN
+//! also gets a *number*, which is unique at the exit and forms the end of its addresses in the tunnel.
 
 mod numbers;
 

@@ -1,4 +1,8 @@
 //! Connections of Shadowsocks. Their failures are not logged, since that would name their targets.
+//!
+//! Shadowsocks does not say who connects, so the exit tries the key of each of the pass's devices on the first header.
+//! The *older cipher* is ChaCha20, and the newer one AES of Shadowsocks 2022. On a *verified* pass the user signs
+//! vouchers for the bytes that both ends have counted, whereas a *metered* pass is billed by the exit's count.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

@@ -1,4 +1,7 @@
 //! Datagrams of Shadowsocks. A device gets answers only from addresses to which it has sent.
+//!
+//! An *association* relays the datagrams of one socket of a device, through sockets of its own. A datagram does not
+//! name its device, so that of an unknown sender is *tried* with each key of the pass.
 
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
@@ -107,7 +110,8 @@ impl Proxy {
             let mut datagram = Vec::with_capacity(MAXIMUM_UDP_PAYLOAD_SIZE);
             let Ok((_, peer)) = socket.try_recv_buf_from(&mut datagram) else { continue };
             tokio::task::consume_budget().await;
-            // A verified pass takes no datagrams, since its two counts would differ by each one that is lost.
+            // The user of a verified pass counts the bytes too, and signs only for those. Such a pass takes no
+            // datagrams, since the two counts would differ by each one that is lost.
             if pass.terms.mode == Mode::Verified || pass.remaining_bytes() == 0 {
                 continue;
             }

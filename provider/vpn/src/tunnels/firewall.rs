@@ -1,4 +1,9 @@
 //! The rules of nftables, on the host and in the namespace. Their number does not grow with the passes.
+//!
+//! The tunnels' interfaces are in a network namespace, which a *link* joins to the host. There each packet gets the
+//! *mark* of its device's pass, a number by which sets and maps find that pass's counter, rate limits and *quota*. The
+//! quota is the bytes that the kernel still lets through. A pass without a quota is *stopped*. A device is *awake* for
+//! two minutes after it has sent a packet.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -146,7 +151,8 @@ pub(super) async fn load_inner(
     let merged: String = MERGED.iter().map(mark_merged).collect();
     let own_endpoints = own_endpoints(settings, &tunnels);
     let clamp = clamp_chain();
-    // What is sent to a device that has been silent may never arrive, so it is slow and free.
+    // What is sent to a device that is not awake may never arrive. So the chain `incoming` limits it to a trickle, and
+    // does not bill it.
     //
     // A stopped pass has no quota. Its new connections are refused, so that apps do not wait for a timeout, and its open
     // ones can go on after a top-up.

@@ -1,4 +1,5 @@
-//! Starts programs in a network namespace. A thread is in it, and starts them; when it ends, so do its servers.
+//! Starts programs in a network namespace. One thread enters the namespace and starts them, so they inherit it. When
+//! that thread ends, the kernel kills the servers that it has started.
 
 use std::io;
 use std::process::Stdio;
@@ -124,7 +125,8 @@ impl Namespace {
     async fn spawn(&self, program: &str, args: &[&str]) -> Result<Child> {
         let mut command = Command::new(program);
         command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        // Ctrl-C is for the daemon, which counts once more before it ends them.
+        // A process group of its own keeps Ctrl-C from the program. The daemon counts the traffic once more before it
+        // ends its servers.
         command.process_group(0).kill_on_drop(true);
         self.call(move || command.spawn()).await?.with_context(|| format!("cannot run {program}"))
     }

@@ -1,4 +1,9 @@
 //! What the kernel counts and allows for each pass. It stops a pass at its quota also while the daemon hangs.
+//!
+//! The firewall gives each packet the *mark* of its pass, and keeps a counter of bytes for each mark. Further bits in
+//! the mark separate the packets that were dropped, and *merged* ones: segments of TCP that the kernel forwards as one
+//! large packet. A *quota* of nftables drops a pass's packets once its bytes are used up. The daemon regularly reads
+//! the counters, and then corrects the quotas.
 
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,6 @@
-//! How many cards a provider has to show. It takes those that are free when its check starts, so a lease that ends about
-//! then must not count against it.
+//! How many graphics cards a provider has to show in a check. The provider uses those that are free when it starts the
+//! check. A lease that ends at about that time must not count against it, so operators expect only the fewest that were
+//! free at any time in the slot until then.
 
 use std::collections::BTreeMap;
 

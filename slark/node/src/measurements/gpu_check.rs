@@ -1,4 +1,9 @@
-//! Measures the free GPUs of one provider. Speed is proven work by this operator's own time.
+//! Measures the free GPUs of one provider. A card's speed is the work that it proves, divided by the time that this
+//! operator has measured.
+//!
+//! The cards first fill their memory. Two timed phases follow, each begun by a nonce: *products* of matrices, and
+//! *walks* through the memory. The provider commits to each card's work. It then *opens* the commitments for a further
+//! nonce, and the operator verifies that proof.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -37,7 +42,9 @@ pub(super) struct GpuCheck<'a> {
 /// Why there are no speeds.
 #[derive(Debug, PartialEq, Eq)]
 enum Miss {
+    /// The provider's answer is false, or its cards are not those that it has registered.
     Wrong(String),
+    /// The check could not be completed, so it shows nothing about the cards.
     Unknown(String),
 }
 
@@ -104,7 +111,7 @@ impl GpuCheck<'_> {
                         return Err(Miss::Unknown(format!("it says: {:?}", status.reason)));
                     }
                 },
-                // Its version has no such route.
+                // The provider's release has no check of GPUs, so asking again is of no use.
                 Err(error) if error.code() == Some("not_found") => return Err(error.into()),
                 Err(error) => error.to_string(),
             };

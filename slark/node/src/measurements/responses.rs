@@ -22,7 +22,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) async fn measure(node: &Node, slot: &ActiveSlot, own: u32, times: GpuTimes) -> Vec<ResponseEntry> {
     sleep_until(random_time(times.fills_at, times.asks_at)).await;
     let others = slot.set.members.iter().map(|member| member.operator).filter(|operator| *operator != own);
-    // Otherwise a slow operator would avoid its limit by not answering.
+    // An operator that does not answer gets the longest time. Otherwise a slow one could avoid its limit by not
+    // answering.
     let entry =
         async |operator| ResponseEntry { operator, millis: time(node, operator).await.unwrap_or(u16::MAX) };
     let timings: Vec<_> = others.map(entry).collect();

@@ -57,7 +57,8 @@ impl Round {
     /// Verifies and keeps another operator's ballot. It takes milliseconds.
     pub(super) fn add(&self, ballot: Ballot) -> Result<()> {
         ballot.verify(self.id(), &self.slot.set, &self.domain)?;
-        // Others would not read a proposal with it.
+        // The other operators limit a proposal's size by the votes that each ballot can have. They would refuse a
+        // proposal with a longer ballot.
         let providers =
             self.targets.values().filter(|target| target.seats.contains(&ballot.operator)).count();
         let fits = ballot.gpus.len() <= providers * GpuEntry::BYTES
@@ -103,7 +104,8 @@ impl Round {
         self.domain.report_digest(self.slot.plan.slot, report)
     }
 
-    /// Longest possible JSON of one ballot, and of all together.
+    /// Longest possible JSON of one ballot, and of all together. The votes are in hexadecimal, which doubles their
+    /// size.
     pub(super) fn body_limits(&self) -> (usize, usize) {
         let members = self.slot.set.members.len();
         let without_gpus = EMPTY_BALLOT_BYTES + 2 * ResponseEntry::BYTES * members;

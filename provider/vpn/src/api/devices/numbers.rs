@@ -1,4 +1,7 @@
 //! Decides whether a device may have an address in the tunnels, of which all passes share one supply. No I/O.
+//!
+//! A device's *number* is the end of its addresses. A few numbers are reserved for each pass that the exit could serve,
+//! so that passes with many devices cannot leave others without any.
 
 #[cfg(test)]
 mod tests;
