@@ -1,4 +1,8 @@
 //! A daemon's store: its cache of the chain, the journal of its transactions, and its own documents.
+//!
+//! The cache has the hashes of blocks and the contracts' logs, and its cursor is the last block that was stored. The
+//! journal holds intents: calls that the daemon wants sent once, each under a key such as `bid:42`. A document is a
+//! JSON value with the daemon's own state, under a namespace and a key.
 
 mod error;
 mod model;

@@ -14,7 +14,7 @@ const OPENCL_LIBRARIES: &[&str] =
 /// When `ldd`, which comes with the C library, cannot be run.
 pub fn shared_libraries(program: &Path) -> io::Result<Vec<PathBuf>> {
     let listed = Command::new("ldd").arg(program).output()?;
-    // It fails for a static program.
+    // The exit status is ignored, since `ldd` fails for a static program. Its output then has no paths.
     Ok(library_paths(&String::from_utf8_lossy(&listed.stdout)))
 }
 

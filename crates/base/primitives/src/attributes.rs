@@ -12,7 +12,8 @@ use crate::resources::StorageClass;
 /// Lowest bit of the compliance mask.
 const COMPLIANCE_SHIFT: u32 = 11;
 
-/// A provider's bits from here on say which of its resources Slark operators have verified.
+/// Lowest bit above the tiers. In a provider's attributes, the bits from this one on say which of its resources Slark
+/// operators have verified.
 pub const VERIFIED_SHIFT: u32 = 14;
 
 /// The ordinal fields: name, lowest bit, mask. Each field of a provider must be at least the order's.

@@ -1,4 +1,5 @@
-//! GPU models: their tiers, used for resource brackets and rewards (SP-5), and which card satisfies an order.
+//! GPU models: their tiers, and which card satisfies an order (SP-5). A tier ranks a model by its price, from 1 to 10.
+//! It is used for rewards and for the bracket, the balance that an escrow account needs for an order of a given size.
 //!
 //! A model is a name with optional interface and memory: `a100`, `a100-sxm`, `a100-80gi`, `a100-sxm-80gi`.
 //!

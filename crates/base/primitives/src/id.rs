@@ -42,7 +42,7 @@ id!(
     u64
 );
 id!(
-    /// A numbered, transferable escrow wallet (SP-17).
+    /// An escrow account, which the contracts call a wallet. It is numbered and transferable (SP-17).
     WalletId,
     u64
 );

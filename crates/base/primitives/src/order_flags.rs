@@ -1,8 +1,11 @@
 //! Bits of an order's flags (`OrderFlags` in `contracts/src/lib/Types.sol`).
+//!
+//! An order's spec is the part of it that lists the resources and, for the two lists below, the providers.
 
 /// Providers may bid with their own machines.
 pub const PROVIDER: u8 = 1;
-/// Gateways may bid for light nodes.
+/// Gateways may bid for light nodes, which the contracts call fizz nodes. A gateway is the provider through which a
+/// light node is rented out.
 pub const FIZZ: u8 = 2;
 /// The region is required instead of preferred.
 pub const STRICT_REGION: u8 = 4;

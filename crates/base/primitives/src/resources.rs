@@ -133,7 +133,8 @@ impl Resources {
     }
 
     /// The CPU, memory and storage that are certainly left of this capacity when leases take `sixtieths` sixtieths of a
-    /// unit.
+    /// unit. The chain counts only each lease's largest resource, so that share of a unit is subtracted from all three:
+    /// 60 sixtieths take one core, 4 GiB of memory and 64 GiB of storage.
     #[must_use]
     pub fn beside(&self, sixtieths: u32) -> Self {
         let left = |all: u32, unit: u64| {

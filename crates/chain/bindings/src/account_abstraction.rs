@@ -1,5 +1,9 @@
 //! The contracts through which a key without ether sends: ERC-4337's EntryPoint, the code to which EIP-7702 delegates
 //! the account, and the paymasters. Only the sponsor is a contract of this project.
+//!
+//! The key signs a user operation in place of a transaction. A bundler puts several operations into one transaction to
+//! the EntryPoint, which runs them. A paymaster pays their gas: a token paymaster charges the key in a token, and the
+//! sponsor, which is for testnets, charges nothing.
 
 use alloy::primitives::{Address, B256, Bytes, address};
 use alloy::rpc::types::Log;
@@ -28,8 +32,8 @@ pub struct Paymaster {
     /// URLs of bundlers, in the order in which they are tried.
     #[serde(default)]
     pub bundlers: Vec<String>,
-    /// The most whole tokens that a key advances for one operation. All other limits rest on prices that an RPC or the
-    /// paymaster names.
+    /// The most that a key pays the paymaster in advance for one operation, in whole tokens. This cap holds even if the
+    /// RPC or the paymaster lies about prices, on which all other limits depend.
     #[serde(default = "default_max_charge")]
     pub max_charge: u32,
 }

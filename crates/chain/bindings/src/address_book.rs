@@ -25,7 +25,7 @@ pub struct AddressBook {
     pub provider_registry: Address,
     /// Stakes of providers.
     pub staking_manager: Address,
-    /// Wallets and ledgers.
+    /// Escrow accounts, which the contracts call wallets, and the ledgers of what payees have earned.
     pub escrow: Address,
     /// Orders and bids.
     pub order_book: Address,
@@ -51,10 +51,12 @@ pub struct AddressBook {
     pub era_clock: Address,
     /// Permissions for functions of governance.
     pub access_manager: Address,
-    /// The account from which the contracts' addresses derive. With a `launcher` it is the contract `Stages`.
+    /// The account from which the contracts' addresses derive. If `launcher` is set, this account is the contract
+    /// `Stages`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deployer: Option<Address>,
-    /// The account that has launched the market in stages; a market that was launched whole has none.
+    /// The account that has launched the market in stages, so that governance adds some groups of contracts later. A
+    /// market that was launched whole has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub launcher: Option<Address>,
     /// The names of the stages that such a market lacks. Their contracts have no code, even if the book has their addresses.

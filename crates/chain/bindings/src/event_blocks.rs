@@ -1,4 +1,8 @@
 //! Reads the blocks that a contract lists for its rare events (`IEventBlocks`).
+//!
+//! With such a list, a client requests the logs of a few blocks instead of searching the whole chain. A contract keeps
+//! one list for each subject, a number whose meaning depends on the contract: an era for `EraManager`, and always 0 for
+//! `PaymentTokens`.
 
 use alloy::eips::BlockId;
 use alloy::primitives::{Address, U256};
@@ -13,7 +17,8 @@ pub const LIST_PAGE: usize = 512;
 /// Largest number of blocks of one subject, since the RPC is not trusted.
 const MAX_BLOCKS: usize = 10_000_000;
 
-/// For each subject its blocks, ascending; `None` if the contract is of a release without such lists.
+/// Returns a list of ascending block numbers for each of `subjects`, in their order. `None` if the contract is of a
+/// release without such lists.
 ///
 /// # Errors
 /// When the RPC fails.
@@ -24,6 +29,7 @@ pub async fn event_blocks(
 ) -> Result<Option<Vec<Vec<u64>>>, TransportError> {
     let mut lists = vec![Vec::new(); subjects.len()];
     for from in (0..MAX_BLOCKS).step_by(LIST_PAGE) {
+        // A list may have more blocks only if all its pages so far were full.
         let unfinished: Vec<usize> = (0..lists.len()).filter(|index| lists[*index].len() == from).collect();
         if unfinished.is_empty() {
             return Ok(Some(lists));

@@ -1,4 +1,8 @@
 //! The stages that a market can lack at its launch, and the announcements by which governance adds them.
+//!
+//! A stage is a group of contracts. The address of each derives from its name and from the address of the contract
+//! `Stages`, so it is known before it has code. To add a stage, governance announces the hashes of its code. After a
+//! notice, `Stages` deploys its contracts, which an announcement calls parts.
 
 use std::fmt;
 
@@ -202,7 +206,7 @@ impl AddressBook {
                 self.era_manager = at("EraManager");
                 self.class_rewards = at("ClassRewards");
             }
-            // Every book has their addresses.
+            // Every address book has these stages' addresses already, or derives them, as for `SpendingKeys`.
             Stage::Quorum | Stage::Keys => {}
             Stage::Usage => {
                 self.traffic_pool = at("TrafficPool");
@@ -235,6 +239,7 @@ pub async fn pending_announcements(
     let mut pending = Vec::new();
     for number in 0..count {
         let announcement = contract.announcement(U256::from(number)).call().await?;
+        // `from` is the end of the notice, and a cancellation sets it to zero.
         let is_cancelled = announcement.from.is_zero();
         if !is_cancelled && (announcement.installed as usize) < announcement.parts.len() {
             pending.push((number, announcement));

@@ -1,4 +1,7 @@
 //! `contracts/src/governance/Successions.sol`, in which a market's governance names the next market.
+//!
+//! After a notice of at least 14 days, the authority over the token SPON can be handed over to that market. One
+//! contract serves all markets of a chain, and identifies a market by the address of its `AccessManager`.
 
 use alloy::primitives::{Address, address};
 

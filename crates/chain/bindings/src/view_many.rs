@@ -17,9 +17,10 @@ use alloy::transports::{TransportError, TransportErrorKind};
 const MAX_ARGUMENTS: usize = 48_000;
 /// Bytes of results after which a request ends.
 const MAX_RESULTS: u32 = 256 << 10;
-/// Gas that a call does not get, so that its result can be copied.
+/// Gas that the constructor keeps back from each call, so that it can still copy the result.
 const RESERVED_GAS: u32 = 100_000;
-/// Gas below which no call begins. A call that runs out of gas then leaves less than half.
+/// The constructor begins no call with less gas than this. So the reserve that remains after a call has run out of gas
+/// is less than half of the gas before it, which is how the constructor tells that failure from a revert.
 const MIN_GAS: u32 = 4 * RESERVED_GAS;
 
 /// Makes `calls` to `contract` at block `at`. A result is `None` where the function reverts or is missing. The
@@ -90,8 +91,12 @@ fn split(mut data: Bytes) -> Option<Vec<Option<Bytes>>> {
     Some(results)
 }
 
-/// The code before the arguments. Memory has the call data at offset 0 and the results after it. The stack has the
-/// end of the results, and the offset of the next arguments in the code.
+/// Assembles the EVM code of the constructor, to which the caller appends the arguments, `length` bytes for each call.
+/// Memory has the call data at offset 0 and the results after it. The stack has the end of the results, and the offset
+/// of the next arguments in the code.
+///
+/// The operands of `PUSH1 arguments`, `exit` and `out_of_gas` are offsets in the code. They are written as zero, and
+/// filled in at the end.
 fn constructor(contract: Address, selector: [u8; 4], length: u16) -> Vec<u8> {
     let push2 = |value: u16| [&[0x61], &value.to_be_bytes()[..]].concat();
     let push4 = |value: u32| [&[0x63], &value.to_be_bytes()[..]].concat();
@@ -110,6 +115,7 @@ fn constructor(contract: Address, selector: [u8; 4], length: u16) -> Vec<u8> {
     code.extend([0x10, 0x17, 0x60, 0, 0x57]); // LT, OR, PUSH1 exit, JUMPI
     let exit = code.len() - 2;
 
+    // Copy the next arguments behind the selector, and call the contract.
     code.extend(push2(length));
     code.extend([0x81, 0x60, 0x04, 0x39, 0x5a, 0x5f, 0x5f]); // DUP2, PUSH1 4, CODECOPY, GAS, PUSH0, PUSH0
     code.extend(push2(4 + length));
@@ -123,7 +129,7 @@ fn constructor(contract: Address, selector: [u8; 4], length: u16) -> Vec<u8> {
     code.extend([0x81, 0x17, 0x15, 0x60, 0, 0x57]); // DUP2, OR, ISZERO, PUSH1 out_of_gas, JUMPI
     let out_of_gas = code.len() - 2;
 
-    // The header and the result.
+    // Append the header (see `split`) and the result to memory, and go on with the next arguments.
     code.extend([0x3d, 0x60, 0x01, 0x01, 0x02]); // RETURNDATASIZE, PUSH1 1, ADD, MUL
     code.extend([0x80, 0x60, 0xe0, 0x1b, 0x83, 0x52]); // DUP1, PUSH1 224, SHL, DUP4, MSTORE
     code.extend([0x80, 0x15, 0x15, 0x90, 0x03]); // DUP1, ISZERO, ISZERO, SWAP1, SUB
@@ -132,6 +138,7 @@ fn constructor(contract: Address, selector: [u8; 4], length: u16) -> Vec<u8> {
     code.extend(push2(length));
     code.extend([0x01, 0x60, repeat, 0x56]); // ADD, PUSH1 repeat, JUMP
 
+    // Both ways out of the loop revert with the results so far.
     code[out_of_gas] = code.len() as u8;
     code.extend([0x5b, 0x50]); // JUMPDEST, POP
     code[exit] = code.len() as u8;

@@ -1,4 +1,5 @@
-//! The capacity and prices that the owner of a light node announced last. They are in events only.
+//! Finds the capacity and prices that the owner of a light node announced last. The registry does not store them, so
+//! they are searched for in its events. The contracts call a light node `Fizz`.
 
 use alloy::primitives::{Address, B256, U256};
 use alloy::rpc::types::{Filter, Log};

@@ -1,4 +1,8 @@
 //! What a WebSocket has told about the logs of recent blocks, and which blocks therefore need no request.
+//!
+//! The WebSocket has two sources of logs. A subscription delivers them at once, but may drop some. Filters on the
+//! server (`eth_newFilter`) return all logs since they were last asked. So a block is known to have no other logs only
+//! once the filters have confirmed it. A reader is a follower that wants to know which blocks to request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +21,8 @@ pub(crate) struct Announcements {
     pub(crate) first: u64,
     /// Up to this block, the filters have confirmed that there are no other logs.
     pub(crate) confirmed: u64,
-    /// The highest block that a reader has asked about. No more is confirmed, whatever head the socket names.
+    /// The highest block that a reader has asked about. `confirmed` never rises above it, even if the socket names a
+    /// higher head.
     pub(crate) wanted: u64,
     /// How often the filters have answered so far.
     pub(crate) confirmations: u64,
@@ -26,6 +31,7 @@ pub(crate) struct Announcements {
 }
 
 impl Announcements {
+    /// The state of a socket that has opened when `head` was the newest block.
     pub(crate) fn after(head: u64) -> Self {
         let first = head.saturating_add(1);
         Self { first, confirmed: head, wanted: head, confirmations: 0, logs: BTreeMap::new() }
@@ -62,6 +68,8 @@ impl Announcements {
     /// The blocks of `from` to `last` whose logs have to be requested by a reader that has `stored` already.
     pub(crate) fn needed_blocks(&self, from: u64, last: u64, stored: &[StoredLog]) -> ListedBlocks {
         let stored: BTreeSet<B256> = stored.iter().map(digest).collect();
+        // Three kinds are needed: blocks before the socket's first one, blocks with an announced log that is not
+        // stored, and all blocks after the confirmed ones.
         let unknown = from..self.first.min(last + 1);
         let with_new_logs = self.logs.range(from..).filter(|(_, digests)| !digests.is_subset(&stored));
         let needed = unknown.chain(with_new_logs.map(|(block, _)| *block));

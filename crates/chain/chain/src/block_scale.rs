@@ -1,10 +1,13 @@
 //! Keeps the time that a number of blocks stands for on a chain with several blocks a second.
+//!
+//! Settings and constants count in standard blocks of two seconds. On a fast chain they are multiplied by the scale:
+//! with blocks of 200 ms, a finality depth of 64 becomes 640 blocks, which are again 128 seconds.
 
 use std::time::Duration;
 
 use iono_database::{Change, Document, SharedStore, StoreError};
 
-/// A number of blocks that is scaled stands for this time per block on a fast chain.
+/// The time that one standard block stands for.
 pub(crate) const STANDARD_BLOCK_TIME: Duration = Duration::from_secs(2);
 
 const NAMESPACE: &str = "follower";
@@ -23,8 +26,9 @@ impl BlockScale {
         Self(STANDARD_BLOCK_TIME.div_duration_f64(block_time).round() as u64).max(Self::ONE)
     }
 
-    /// The scale that the store's follower has last seen. Measuring takes some seconds after a start, in which a
-    /// transaction would count as final too early, and a keeper would not wait for the quorum.
+    /// The scale that the store's follower has last seen. It is stored because measuring takes some seconds after a
+    /// start. With a scale of one in that time, a transaction would count as final too early, and a daemon that
+    /// resolves orders would not wait long enough for the quorum to match them.
     ///
     /// # Errors
     /// When the store fails.

@@ -1,5 +1,8 @@
 //! What a header's bloom filter says about the logs of a block. Nodes announce a block before they have indexed its logs:
 //! the filter then contains a contract, but the endpoint returns no logs of it.
+//!
+//! A filter can also match a contract that has no log in the block, and the fuller it is, the more often. So how long
+//! missing logs are waited for depends on the number of false matches that are to be expected.
 
 use std::time::Duration;
 
@@ -13,9 +16,10 @@ const RETRY_DELAYS: [Duration; 4] = [
     Duration::from_millis(500),
     Duration::from_secs(1),
 ];
-/// False matches per block up to which a filter is reliable.
+/// With fewer expected false matches per block, a match is believed, and missing logs get all retries.
 const RELIABLE: f64 = 0.02;
-/// False matches per block from which a filter is too full to say anything.
+/// With this many expected false matches per block, a filter is too full to say anything. Between the two limits, a
+/// block without any logs gets one retry.
 const FULL: f64 = 0.5;
 
 /// False when the block has no logs of these contracts.

@@ -24,7 +24,7 @@ const RANGE: u64 = 50_000;
 struct Record {
     contracts: Vec<Address>,
     through: u64,
-    /// Below this block it has only those of listed blocks.
+    /// Below this block, the store has only the logs of the blocks that the contracts list for their rare events.
     #[serde(default)]
     listed_until: u64,
 }
@@ -71,7 +71,8 @@ impl Coverage {
         Change::put(NAMESPACE, KEY, &Record { contracts, through, listed_until })
     }
 
-    /// The last block that can stay, if later ones lack logs. May be cancelled and called again.
+    /// Returns the block to which the follower has to roll back, because later ones may lack logs; `None` if the store
+    /// is complete. May be cancelled and called again.
     pub(crate) async fn find_gap(
         &mut self,
         fetcher: &Fetcher,
@@ -91,7 +92,7 @@ impl Coverage {
         if added.is_empty() && through >= cursor {
             return Ok(None);
         }
-        // Later blocks may have changed since they were read.
+        // The blocks that were not final when the record was written may have changed since, so they are read again.
         let mut last = through.min(cursor).saturating_sub(self.finality_depth);
         if !added.is_empty() {
             tracing::info!(contracts = ?added, "looking for earlier logs of contracts that are new here");

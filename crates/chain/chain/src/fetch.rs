@@ -23,7 +23,8 @@ use crate::{ListedBlocks, LogSelection, Rpc, bloom};
 
 /// Parallel requests near the head.
 const PARALLEL_REQUESTS: usize = 16;
-/// Up to this many blocks have few logs that are not selected. Dropping them costs less than a second request would.
+/// A range of up to this many blocks is requested with all logs of the contracts, and filtered here. Dropping its few
+/// unselected logs costs less than a request for each filter of the selection would.
 const MAX_UNFILTERED_BLOCKS: u64 = 10;
 
 /// Blocks and logs of a range.
@@ -132,7 +133,8 @@ impl Fetcher {
         Ok((logs, last))
     }
 
-    /// Begins to watch for new logs from this block on. That leaves out the daemon's own events.
+    /// Begins to poll for new logs from this block on, for a follower that sleeps until there is one. The polls leave
+    /// out the logs that were selected by [`LogSelection::and_own`].
     pub(crate) fn watch_logs(&self, from: u64) -> Watcher<'_> {
         self.probe.watch(self.selection().clone(), from)
     }
@@ -152,7 +154,8 @@ impl Fetcher {
         Ok(FetchedRange { from, blocks: vec![head], logs })
     }
 
-    /// Blocks `from` to `to`, which may be re-organised away while they are read.
+    /// Blocks `from` to `to`, which a re-org may replace while they are read. The last header is read before and after
+    /// the logs, and a change of it is an error.
     pub(crate) async fn recent_range(&self, from: u64, to: u64) -> Result<FetchedRange, FetchError> {
         let before = self.existing_header(to).await?;
         let (logs, last) = self.logs(from, to).await?;
@@ -199,7 +202,8 @@ impl Fetcher {
         self.recent.note_late_logs();
     }
 
-    /// Logs of one block. Those of the other followers are read with them.
+    /// Logs of one block. The request also covers the contracts of the daemon's other followers, which then find the
+    /// block in the shared cache.
     async fn block_logs(&self, header: BlockHeader) -> Result<Vec<StoredLog>, TransportError> {
         if let Some((_, logs)) = self.recent.get(header.block.hash, &self.selection) {
             return Ok(logs);

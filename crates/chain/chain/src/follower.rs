@@ -1,6 +1,13 @@
 //! Follows the contracts' logs: every canonical log once and in order, across restarts, outages and re-orgs.
 //! [`Follower::next`] returns an update and [`Follower::commit`] stores it together with the caller's own changes;
 //! a process that dies in between receives the update again.
+//!
+//! The cursor is the last block that was committed, and the head is the chain's newest block. Far behind the head, the
+//! follower reads final blocks in long ranges. Near the head it reads block by block, and finds re-orgs by the parent
+//! hashes. A recheck reads the logs of recent blocks again, since an endpoint may deliver some late.
+//!
+//! A fast chain makes several blocks a second. There a number of standard blocks, as in the settings, is multiplied by
+//! the [`BlockScale`], and the follower may rest: it reads no new blocks until there is a log.
 
 mod fast_chain;
 
@@ -76,6 +83,7 @@ pub struct Follower {
     start: u64,
     /// The configured finality depth, in standard blocks.
     standard_finality: u64,
+    /// The scale that the store has. A commit writes the measured one if that differs.
     stored_scale: BlockScale,
     heads: Arc<Heads>,
     /// The head of the last read.
@@ -311,12 +319,17 @@ impl Follower {
             return self.next_final_range().await.map(Some);
         }
         self.final_ranges.clear();
+
+        // Check that the store belongs to this chain, and that it lacks no old logs of the followed contracts.
         self.bind_store().await?;
         if let Some(coverage) = &mut self.coverage
             && let Some(to) = coverage.find_gap(&self.fetcher, self.cursor).await?
         {
             return Ok(Some(Update::Rollback { to }));
         }
+
+        // Get a head. If all blocks up to the last head are read, first do the rechecks that are due, and then wait for
+        // a new one.
         let seen = match self.seen.filter(|seen| seen.header.block.number < from) {
             Some(seen) => {
                 if let Some(to) = self.recheck_between_blocks(seen.header.block.number).await? {
@@ -332,6 +345,8 @@ impl Follower {
         self.seen = Some(seen);
         self.show("iono_chain_head", seen.header.block.number);
         self.note_distance(from, seen);
+
+        // Read towards that head, as one range on a fast chain.
         self.heads.check_block_time(seen.header).await;
         if self.reads_as_range(from, seen.header) {
             return self.read_as_range(from, seen.header).await.map(Some);
@@ -379,7 +394,8 @@ impl Follower {
     async fn read_up_to(&mut self, from: u64, head: BlockHeader) -> Result<Option<Update>, FollowError> {
         let (last, has_new_blocks) = (head.block.number, head.block.number >= from);
         let already_read = self.fetcher.already_read(from, head);
-        // Then the parent hash of the first new block shows a re-org without another request.
+        // Look for a re-org. Near the head, the parent hash of the first new block shows it further down, without
+        // another request. Otherwise the cursor's block is compared with the chain here.
         let is_near = has_new_blocks && (already_read.is_some() || last - from <= NEAR_HEAD_BLOCKS);
         if let Some(cursor) = self.cursor.filter(|_| !is_near)
             && !is_on_chain(&self.fetcher, &self.store, cursor, head.block).await?
@@ -389,15 +405,19 @@ impl Follower {
         if !has_new_blocks {
             return Ok(self.first_caught_up(head));
         }
+
+        // Far behind the head, read the final blocks in parallel ranges.
         let last_final = last.saturating_sub(self.finality_depth());
-        // A few final blocks are read together with the later ones. Otherwise, with a slow endpoint, as many would
-        // become final during each read, and the head would never be reached.
+        // But fewer final blocks than the finality depth are read together with the later ones. Otherwise, with a slow
+        // endpoint, as many would become final during each read, and the head would never be reached.
         if !is_near && from + self.finality_depth() <= last_final {
             self.recheck.reset();
             self.final_ranges.start(from, last_final);
             return self.next_final_range().await.map(Some);
         }
-        // Another follower has read each of them when it was new.
+
+        // Read the new blocks, and do the rechecks of older ones meanwhile. Blocks from another follower were read when
+        // each was new, so their rechecks are scheduled as if `from` had been the head.
         let head_when_read = if already_read.is_some() { from } else { last };
         let (fetcher, cursor) = (&self.fetcher, self.cursor.map(|cursor| cursor.number));
         let fetch = async {

@@ -1,4 +1,7 @@
 //! The old blocks that a follower needs, where contracts list them.
+//!
+//! Some contracts keep a list of the blocks that have their rare events, so that a follower can skip all other old
+//! blocks. The same type names the blocks that have to be requested after a WebSocket has told which are empty.
 
 /// Below `until`, only `blocks` have logs that matter.
 #[derive(Debug, Clone, Default)]
@@ -8,7 +11,7 @@ pub struct ListedBlocks {
 }
 
 impl ListedBlocks {
-    /// All blocks from `until` on are needed, and these.
+    /// The needed blocks are those in `blocks`, and all blocks from `until` on.
     #[must_use]
     pub fn new(until: u64, mut blocks: Vec<u64>) -> Self {
         blocks.sort_unstable();

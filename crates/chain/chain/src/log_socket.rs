@@ -29,8 +29,8 @@ use crate::{ListedBlocks, Rpc};
 
 /// The waits before the WebSocket is opened again.
 const RECONNECT: Backoff = Backoff::doubling(Duration::from_secs(3), Duration::from_secs(60));
-/// Up to this many unconfirmed blocks are read with one `eth_getLogs`, which free plans allow and which is quicker than
-/// asking the filter.
+/// A block is unconfirmed until the filter has answered for it. Up to this many of them are read with one
+/// `eth_getLogs`, which free plans allow and which is quicker than asking the filter.
 const MAX_UNCONFIRMED_BLOCKS: u64 = 10;
 /// A reader waits this long for the filter, and then reads all unconfirmed blocks.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -194,7 +194,8 @@ impl Listener {
         Ok(log.block)
     }
 
-    /// Asks the filter whenever a reader wants that. Readers may be cancelled, and the filter returns each log only once.
+    /// Asks the filter whenever a reader wants that. The request is made here and not by the reader, because the filter
+    /// returns each log only once, and a reader that is cancelled would lose the answer.
     async fn confirm_on_demand(
         &self,
         provider: &DynProvider,

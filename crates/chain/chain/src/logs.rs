@@ -138,6 +138,7 @@ struct RangeLength {
     max: u64,
     /// The longest accepted length; after a refusal a guess, until it was tried.
     accepted: u64,
+    /// Whether `accepted` was lowered after a refusal or a failure, and no range of that length has succeeded since.
     is_guess: bool,
     /// The shortest refused length.
     refused: u64,
@@ -153,6 +154,8 @@ impl RangeLength {
 
     /// Length of the next range.
     fn next(&self) -> u64 {
+        // Try twice the accepted length, but at most halfway to the refused one. The search stops when the two are
+        // within an eighth of each other, and waits while the accepted length is only a guess.
         let room = self.refused.saturating_sub(self.accepted);
         let next = if self.is_guess || room <= self.accepted / 8 + 1 {
             self.accepted
@@ -166,7 +169,8 @@ impl RangeLength {
         self.accepted = self.accepted.max(blocks.min(self.refused.saturating_sub(1)));
         self.is_guess &= blocks < self.accepted;
         self.accepted_in_row += 1;
-        // The refusal may be of another endpoint, or of blocks with more logs.
+        // Try longer ranges again from time to time: the refusal may have come from another endpoint, or may have been
+        // for blocks with more logs.
         if self.accepted_in_row >= RANGES_BEFORE_GROWTH {
             (self.accepted_in_row, self.refused) = (0, self.refused.saturating_mul(4));
         }

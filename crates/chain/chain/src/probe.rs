@@ -1,5 +1,8 @@
 //! Asks for new logs on behalf of all followers of a daemon that rest without a WebSocket, with one request every two
 //! seconds however many they are.
+//!
+//! On a chain with several blocks a second, the follower of an idle daemon rests: it reads no new blocks until one of
+//! them has a log for it.
 
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};

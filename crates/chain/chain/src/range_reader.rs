@@ -1,4 +1,7 @@
 //! Reads the recent blocks of a fast chain as ranges, with a number of requests that does not grow with the blocks.
+//!
+//! A fast chain is one that makes several blocks a second. Its follower may have a WebSocket that announces logs, and
+//! so tells which blocks need no request.
 
 use alloy::transports::TransportError;
 use iono_database::StoredLog;
@@ -27,8 +30,9 @@ impl RangeReader<'_> {
         self.logs_of(&needed, from, last).await
     }
 
-    /// As [`RangeReader::logs`], for blocks of which the store has `stored`. Where the WebSocket has told of no others,
-    /// those that it has told of are returned without a request. The logs are in no order, and may be repeated.
+    /// As [`RangeReader::logs`], for a second read of blocks whose logs in the store are `stored`. A block for which
+    /// the WebSocket has announced no other logs is not requested: its stored logs are returned, as far as the
+    /// WebSocket has announced them too. The logs are in no order, and may be repeated.
     pub(crate) async fn logs_again(
         self,
         from: u64,

@@ -89,7 +89,8 @@ impl Recheck {
         let Some(cursor) = cursor else { return Ok(None) };
         let fetcher = reader.fetcher;
         let final_depth = self.heads.scale().blocks(self.finality);
-        // The deepest comes first. After a rest it covers blocks of the others, which then need not read them.
+        // The deepest recheck runs first. After a rest it covers blocks that are also due at the smaller depths, which
+        // then skip them.
         let mut just_read = 0..0;
         for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks).rev() {
             let Some(depth) = depth else { continue };
@@ -117,6 +118,8 @@ impl Recheck {
             let (mut logs, last) = read.map_err(FetchError::from)?;
             logs.retain(|log| log.block <= last);
             stored.retain(|log| log.block <= last);
+
+            // Compare the chain's logs with the stored ones, and plan a rollback to before the first difference.
             let mut wrong_block = first_late_block(&logs, &stored);
             if wrong_block.is_none() && self.heads.scale().is_above_one() {
                 wrong_block = first_replaced_block(fetcher, &logs, &stored).await?;

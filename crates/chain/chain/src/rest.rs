@@ -1,5 +1,8 @@
 //! Lets the follower of an idle daemon sleep on a fast chain until there is a new log. The WebSocket tells of that for
 //! free. Without one, a single request every two seconds asks for it.
+//!
+//! A fast chain is one that makes several blocks a second. The follower's sleep is called a rest, and the shared
+//! request that polls for logs is the probe.
 
 use std::collections::BTreeSet;
 
@@ -67,7 +70,7 @@ async fn watch_blocks(reader: RangeReader<'_>, unread: &UnreadBlocks) -> Result<
     }
 }
 
-/// Reads the blocks that were made before the WebSocket opened.
+/// Whether an unread block from before the WebSocket opened has a log. Also true if not all of them could be read.
 async fn has_log_before(
     reader: RangeReader<'_>,
     unread: &UnreadBlocks,
@@ -81,7 +84,8 @@ async fn has_log_before(
     Ok(is_incomplete || logs.iter().any(|log| unread.contains(log.block)))
 }
 
-/// Waits for the probe's next answer.
+/// Waits for the probe's next answer, and returns whether an unread block has a log. On an endpoint whose ranges are
+/// too short for the probe, it waits for one interval and assumes that there is one.
 async fn may_have_log(
     reader: RangeReader<'_>,
     watcher: &mut Watcher<'_>,

@@ -1,5 +1,6 @@
-//! Which logs a follower reads. RPC services charge for every byte that a subscription delivers, and every log ends a
-//! rest, so a daemon leaves out those that only concern others.
+//! Which logs a follower reads. A daemon leaves out those that only concern others, for two reasons. RPC services
+//! charge for every byte that a subscription delivers. And on a chain with several blocks a second, the follower of an
+//! idle daemon rests, without reading new blocks, until there is a selected log.
 
 use alloy::primitives::{Address, B256, Log};
 use alloy::rpc::types::Filter;
@@ -10,6 +11,7 @@ pub struct LogSelection {
     contracts: Vec<Address>,
     /// The signatures of the events that are read whomever they concern. All events are, if this is empty.
     events: Vec<B256>,
+    /// A filter for further events, which are read only if they name this daemon in a topic.
     own: Option<Filter>,
 }
 
@@ -42,7 +44,8 @@ impl LogSelection {
         self.contract_filter().event_signature(self.events.clone())
     }
 
-    /// One filter that matches those events of all these selections.
+    /// One filter for several selections. It matches the events that any of them reads whomever they concern, and
+    /// ignores their `own` filters.
     pub(crate) fn common_filter_of_all<'a>(selections: impl Iterator<Item = &'a Self> + Clone) -> Filter {
         let contracts = selections.clone().flat_map(|selection| selection.contracts.clone());
         let all = Self::all_of(contracts.collect());

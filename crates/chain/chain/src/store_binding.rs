@@ -45,7 +45,8 @@ async fn first_block(fetcher: &Fetcher) -> Result<Option<B256>, FetchError> {
     }
 }
 
-/// Whether the chain has a block that is in the store; `None` when the endpoint has pruned all of them.
+/// Whether at least one of the store's blocks is on the chain; `None` when the store is empty, or the endpoint has none
+/// of those block numbers.
 async fn has_stored_block(fetcher: &Fetcher, store: &SharedStore) -> Result<Option<bool>, FollowError> {
     let mut answer = None;
     for block in store.blocks().await.map_err(ChainError::from)? {

@@ -1,4 +1,7 @@
 //! Reads and verifies the successor that a market's governance has named. No program follows it by itself.
+//!
+//! The successor is a market with newer contracts. After a notice, it takes over the authority over the token SPON,
+//! which means that its governance controls the token. Users then move to it by a command of their own.
 
 use std::fmt;
 use std::time::Duration;
@@ -20,7 +23,8 @@ pub const READ_INTERVAL: Duration = Duration::from_secs(6 * HOUR);
 /// A market's successor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Succession {
-    /// The account that has deployed the next market, and so names it.
+    /// The account that has deployed the next market. It identifies that market, since the contracts' addresses derive
+    /// from it.
     pub deployer: Address,
     /// The end of the notice, in unix seconds.
     pub from: u64,
@@ -112,7 +116,8 @@ pub async fn warn_of_successor(rpc: DynProvider, book: AddressBook) {
     }
 }
 
-/// The market's rules of rewards, unless this authority governs them already. Governance can pass them by itself.
+/// The address of the market's `RewardRules`, which decide what it mints and so have to pass to the successor. `None`
+/// if the market has none, or if `authority` governs them already, since governance can pass them before the handover.
 async fn rules_not_under(
     rpc: &DynProvider,
     book: &AddressBook,

@@ -1,5 +1,9 @@
 //! Access rights from the chain, as a trait. Providers implement it with `LeaseAccess` and their own list of
 //! leases, tests in memory.
+//!
+//! A wallet is an escrow account, which pays for leases. A delegate is an account that the wallet's owner has allowed
+//! to read or manage those leases. A contract wallet is something else: an account that is a contract, and signs by
+//! ERC-1271.
 
 use alloy::primitives::{Address, B256};
 use async_trait::async_trait;
@@ -13,7 +17,8 @@ pub struct Rights {
     pub read: bool,
     /// Whether the account may send a manifest, open a shell, restart and copy files.
     pub write: bool,
-    /// The wallet's revocation nonce; authorisations with another one are invalid.
+    /// The wallet's revocation nonce. An authorisation of a TLS key is valid only if it carries this number, so the
+    /// owner revokes all of them by raising it.
     pub nonce: u64,
 }
 

@@ -1,4 +1,11 @@
 //! Authenticates callers by their client certificates and authorises them for leases.
+//!
+//! A client certificate carries an authorisation: a statement, signed by an account, that the certificate's TLS key may
+//! access the leases of a wallet, which is an escrow account. The signing account must own that wallet or be its
+//! delegate. It may be a contract, a "contract wallet", which is asked whether it has signed (ERC-1271).
+//!
+//! The checks have three steps. `examine` needs only the certificate, `admit` checks the time and the account's rights
+//! on the chain, and `authorise` checks the access to one lease.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -72,6 +79,8 @@ pub struct Claim {
     authorisation: Authorisation,
     hash: B256,
     signature: Bytes,
+    /// Whether the signature is an ECDSA signature of the account. If not, it is valid only if the account is a
+    /// contract that accepts it.
     recovered: bool,
 }
 
@@ -81,7 +90,9 @@ pub struct Authenticator {
     domain: Domain,
     access: Arc<dyn Access>,
     max_lifetime: Duration,
+    /// By how much the caller's clock may differ from this machine's.
     skew: Duration,
+    /// How long to wait for a contract wallet to confirm a signature.
     wallet_timeout: Duration,
 }
 

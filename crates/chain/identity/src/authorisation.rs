@@ -3,6 +3,9 @@
 //! The extension `1.3.6.1.4.1.32473.1013.1` (not critical) holds a DER OCTET STRING of `abi.encode(Envelope)`,
 //! version 1. RFC 5612 reserves the arc 32473, which is never assigned to an organisation, so that the extension
 //! cannot be confused with that of another certificate.
+//!
+//! A wallet is an escrow account, which pays for leases. Its owner or a delegate signs the authorisation, and the
+//! holder of the TLS key may then access those leases at their providers.
 
 use alloy::primitives::{Address, B256, Bytes, U256, aliases::U40};
 use alloy::sol_types::{Eip712Domain, SolStruct as _, SolValue as _, eip712_domain};
@@ -80,7 +83,7 @@ pub struct Authorisation {
     pub lease: Option<LeaseId>,
     /// Whether write access is granted.
     pub write: bool,
-    /// `LeaseAccess.nonceOf(wallet)` when it was signed.
+    /// `LeaseAccess.nonceOf(wallet)` when it was signed. The owner revokes all authorisations by raising that nonce.
     pub nonce: u64,
     /// First second of validity, unix time.
     pub not_before: u64,

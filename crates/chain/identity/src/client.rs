@@ -1,5 +1,8 @@
 //! A tenant's temporary TLS key with its wallet's authorisation, and the PEM file that caches both. `curl --cert`
 //! and `openssl s_client -cert` accept this file.
+//!
+//! A wallet is an escrow account, which pays for leases. Its owner or a delegate signs the authorisation, which lets
+//! the TLS key access those leases.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,5 +1,6 @@
-//! Authentication for the lease API: TLS keys bound to wallets, pins of providers' keys, delegates; and the
-//! daemons' Ethereum keys. No certificate authority, no trust on first use, no session resumption (SP-28).
+//! Authentication for the lease API: TLS keys bound to wallets (escrow accounts), pins (hashes) of providers' keys,
+//! delegates; and the daemons' Ethereum keys. No certificate authority, no trust on first use, no session resumption
+//! (SP-28).
 //!
 //! - A tenant's wallet signs an [`Authorisation`] of a temporary TLS key, which [`ClientIdentity`] puts into the
 //!   client certificate. The provider's [`Authenticator`] checks it against the chain ([`Access`]) for every

@@ -28,6 +28,7 @@ impl Pin {
     /// The pin of an Ed25519 public key (RFC 8410).
     #[must_use]
     pub fn of_ed25519(key: B256) -> Self {
+        // These bytes are the DER header that every SubjectPublicKeyInfo of Ed25519 has before the key.
         Self::of_spki(&[&alloy::hex!("302a300506032b6570032100"), &key[..]].concat())
     }
 

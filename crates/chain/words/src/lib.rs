@@ -1,5 +1,13 @@
 //! The packed storage words of the contracts as structs: the Rust version of `contracts/src/lib/*Word.sol`. The
 //! layouts are in `contracts/src/lib/Types.sol`. Resources are in `iono_primitives::Resources`.
+//!
+//! Some names are the contracts' own: `wallet` is an escrow account, and `fizz` is a light node, for which a provider
+//! bids as its gateway. A unit of capacity is one core, 4 GiB of memory and 64 GiB of storage. A keeper is whoever
+//! sends the transaction that resolves an order. The payer's fee is paid by the tenant on top of the price, and the
+//! receiver's fee is taken from the provider's part.
+//!
+//! A bid holds its provider's machine until the order is decided. So an order that has drawn bids pays a forfeit to the
+//! foundation, out of its match fee, even if it is cancelled.
 
 use std::time::Duration;
 
@@ -7,7 +15,7 @@ use alloy_primitives::U256;
 pub use iono_primitives::order_flags;
 use iono_primitives::{Amount, CloseReason, LeaseState, OrderState, Rate};
 
-/// An order forfeits the rent of each bid for this time, which is about that of a bidding window.
+/// An order's forfeit is the price of each of its bids for this time, which is about as long as bidding lasts.
 const FORFEIT_TIME: Duration = Duration::from_secs(10);
 /// Largest number of bids that count for a forfeit.
 const MAX_FORFEIT_BIDS: usize = 8;
@@ -289,7 +297,8 @@ packed_words! {
         policy: u16 = 16,
         /// Number of blocks in which bids are accepted.
         bid_blocks: u8 = 8,
-        /// Resource bracket in cents per step.
+        /// The balance that an escrow account needs for each step of an order's size, in cents
+        /// (`contracts/src/lib/Bracket.sol`).
         bracket: u32 = 32,
         /// Match fee in cents.
         match_fee: u32 = 32,
@@ -347,8 +356,8 @@ impl OrderWords {
         self.close_block + 2
     }
 
-    /// Whether the one provider that the order names has accepted it, without an auction. Its lease may have begun before
-    /// [`OrderWords::close_block`].
+    /// Whether the one provider that the order names has accepted it, without an auction. Only such an order is matched
+    /// without having a bid. Its lease may have begun before [`OrderWords::close_block`].
     #[must_use]
     pub fn is_accepted(&self) -> bool {
         self.order_state() == Some(OrderState::Matched) && self.occupancy == 0

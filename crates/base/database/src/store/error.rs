@@ -14,7 +14,7 @@ const SQLITE_BUSY: u32 = 5;
 const SQLITE_LOCKED: u32 = 6;
 const SQLITE_FULL: u32 = 13;
 
-/// A failure of a store. Nothing was written when a method returns one.
+/// A failure of a store. The method has written nothing, unless the connection to the database broke during its commit.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// The store's URL names neither SQLite nor Postgres.

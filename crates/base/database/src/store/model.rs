@@ -93,8 +93,9 @@ pub struct Batch<'a> {
     pub logs: &'a [StoredLog],
     /// Changes of the daemon's documents, which are written in the same transaction as the blocks.
     pub changes: &'a [Change],
-    /// The lowest block to which a rollback has to stay possible. Stored blocks below it are deleted, but a range stores
-    /// only its last block, so the highest of them stays if this one is not stored.
+    /// The lowest block to which a rollback has to stay possible. Of a range of old blocks only the last one is stored,
+    /// so this block may be missing. Therefore the highest stored block at or below it stays, and all lower ones are
+    /// deleted. Their logs stay.
     pub forget_below: u64,
 }
 

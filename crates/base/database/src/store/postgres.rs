@@ -2,6 +2,9 @@
 //!
 //! Locks belong to transactions and never to sessions, since poolers
 //! such as PgBouncer give one session to several clients.
+//!
+//! A daemon claims its database, so that no second daemon uses it. The claim is an advisory lock, held by a transaction
+//! that stays open for as long as the store lives.
 
 use std::str::FromStr as _;
 use std::sync::Arc;

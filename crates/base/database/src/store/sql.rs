@@ -200,7 +200,9 @@ macro_rules! implement_store {
                     for log in logs {
                         rows.push((to_i64(log.block)?, to_i64(log.index)?, log));
                     }
-                    // One parameter for four columns, because binding each by itself is much slower.
+                    // The transaction's hash (32 bytes), the address (20), the topics and the data are bound as one
+                    // parameter, because binding each by itself is much slower. `substr` cuts that `column3` apart
+                    // again, and `column4` is the length of the topics.
                     let mut query = sqlx::QueryBuilder::<$db>::new(
                         "INSERT INTO logs (block, log_index, tx, address, topics, data) \
                          SELECT column1, column2, substr(column3, 1, 32), substr(column3, 33, 20), \
@@ -213,6 +215,8 @@ macro_rules! implement_store {
                     query.push(") AS packed");
                     query.build().execute(&mut *transaction).await?;
                 }
+
+                // Store the blocks' hashes. The highest block is the new cursor.
                 for blocks in batch.blocks.chunks(ROWS_PER_INSERT) {
                     let mut rows = Vec::with_capacity(blocks.len());
                     for block in blocks {

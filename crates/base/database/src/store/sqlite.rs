@@ -81,8 +81,9 @@ impl SqliteStore {
         Ok(Self { pool, unsynced, lock: Some(lock), claim: Mutex::default() })
     }
 
-    /// Begins a transaction whose commit does not wait for the disk: a power failure may undo the last of them. It
-    /// never undoes a transaction of the journal, whose commit flushes the log up to itself.
+    /// Begins a transaction whose commit does not wait for the disk, so a power failure may undo the latest such
+    /// transactions. That never undoes an entry of the journal: its commit waits until SQLite's write-ahead log is on
+    /// the disk, with all earlier transactions.
     async fn begin_unsynced(&self) -> Result<sqlx::Transaction<'static, sqlx::Sqlite>, StoreError> {
         Ok(self.unsynced.begin_with(BEGIN_WRITE).await?)
     }

@@ -55,6 +55,8 @@ impl GpuModel {
         served.max_by_key(|line| {
             let name = line.resolved();
             let has_conditions = name.interface.is_some() || name.memory.is_some();
+            // A line with interface or memory wins, then one that matches the name as it is written, then the longer
+            // one.
             (has_conditions, self.satisfies(line), line.as_str().len())
         })
     }

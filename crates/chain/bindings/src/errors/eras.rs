@@ -1,4 +1,4 @@
-//! Messages for errors of eras, rewards and votes.
+//! Messages for errors of eras, rewards, penalties, the arbiter, the minting of SPON and governance.
 
 use alloy::primitives::U256;
 use iono_primitives::money::format_decimal;

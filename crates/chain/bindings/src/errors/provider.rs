@@ -1,4 +1,4 @@
-//! Messages for errors of the provider registry, staking, the foundation's delegations and the arbiter.
+//! Messages for errors of the provider registry, staking and the foundation's delegations.
 
 use super::Message;
 use crate::interfaces::{IFoundationDelegation, IProviderRegistry, IStakingManager};

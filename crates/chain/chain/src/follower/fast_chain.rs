@@ -1,5 +1,8 @@
 //! What a follower does differently on a chain with several blocks a second: it reads all new blocks as one range, and it
 //! rests while its daemon waits for nothing but logs.
+//!
+//! A resting follower reads no new blocks until one of them has a log or the rest is over, which saves requests. A
+//! recheck is a second read of recent blocks, for logs that the endpoint delivered late.
 
 use std::time::{Duration, Instant};
 
@@ -53,6 +56,8 @@ impl Follower {
         Ok(read_by_another)
     }
 
+    /// The blocks in which a log ends the rest: new ones, and those without stored logs that still await their first
+    /// recheck.
     async fn unread_blocks(&self) -> Result<UnreadBlocks, ChainError> {
         let next = self.next_block();
         let from = self.recheck.first_unchecked().map_or(next, |unchecked| unchecked.min(next));

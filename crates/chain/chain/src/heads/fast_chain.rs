@@ -20,7 +20,8 @@ pub(super) const STRETCH_BLOCKS: u32 = 50;
 const MAX_DISAGREEMENT: f64 = 1.4;
 /// After this many slow blocks the chain counts as an ordinary one again. Its fast blocks are long final by then.
 const SLOW_BLOCKS_TO_FORGET: u32 = 256;
-/// One count adds at most this many. A long count may span an outage and the fast blocks after it, which seem slow on average.
+/// The most slow blocks that one counting period adds. A long period may span an outage and the fast blocks after it,
+/// which then seem slow on average.
 const MAX_SLOW_BLOCKS_AT_ONCE: u32 = 16;
 
 /// The timestamps of the block two stretches before a head, of the block one stretch before it, and of that head.
@@ -56,7 +57,8 @@ impl FastChainDetector {
         self.confirmed
     }
 
-    /// The largest scale since the chain became fast. It stays during an outage of the chain, which must not make recent blocks final.
+    /// How many blocks count as one standard block of two seconds: the largest value since the chain became fast. It
+    /// stays while the chain stalls, since a smaller scale would make recent blocks count as final.
     pub(super) fn scale(&self) -> BlockScale {
         self.scale
     }

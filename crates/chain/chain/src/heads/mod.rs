@@ -1,6 +1,9 @@
 //! The chain's newest block, read once for all followers and senders of a daemon: from a WebSocket while that announces
 //! blocks, otherwise by polling when the next block is due. A fast chain is always polled, since services charge for
 //! each header that they announce.
+//!
+//! A fast chain is one that makes several blocks a second. The followers of an idle daemon rest there: they read no new
+//! blocks until there is a log.
 
 mod fast_chain;
 mod pace;
@@ -147,7 +150,8 @@ impl Heads {
         Ok(self.publish((&block.ok_or(FetchError::Inconsistent)?.header).into(), sent))
     }
 
-    /// Looks at the blocks before `head` if the chain seems to have become fast. After a failure, a later call does.
+    /// Measures the block time from the blocks before `head`, if the chain seems to have become fast. If that fails, a
+    /// later call tries again.
     pub(crate) async fn check_block_time(&self, head: BlockHeader) {
         let has_history = head.block.number > 2 * u64::from(STRETCH_BLOCKS);
         if !has_history || !self.fast_chain.lock().begin_lookup(Instant::now()) {
@@ -202,6 +206,7 @@ impl Heads {
     async fn wait(&self, socket: &mut Socket, latest: SeenHead) -> Option<BlockHeader> {
         let block = latest.header.block;
         loop {
+            // A socket that has announced the present head works, so the poll is only a fallback for its silence.
             let due = if socket.last_block() == Some(block) {
                 latest.at + self.block_time().map_or(MAX_SILENCE, |time| 2 * time).max(self.poll)
             } else {

@@ -14,9 +14,11 @@ const MAX_SAMPLES: usize = 9;
 const MAX_BLOCK_TIME: Duration = Duration::from_secs(30);
 /// Timestamps that are further apart are not believed.
 const MAX_GAP: Duration = Duration::from_hours(1);
-/// A poll is earlier than the last by this part of the fixed interval. So about one in this many finds no new block.
+/// Each poll comes earlier, relative to its block, by the fixed interval divided by this number. So about one poll in
+/// this many finds no new block.
 const ADVANCE_DIVISOR: u32 = 10;
-/// After more polls in a row that found a new block, the polls are late and advance faster.
+/// If more polls in a row than this have found a new block, they probably come long after their blocks. Each then moves
+/// earlier by half the fixed interval.
 const LATE_AFTER_HITS: u32 = 12;
 
 #[derive(Debug, Clone, Copy)]
@@ -70,6 +72,8 @@ impl Pace {
         if last.is_some_and(|last| number <= last.number) {
             return self.record_miss(sent);
         }
+
+        // The head is a new block: add it to the samples, and estimate the block time again.
         if self.samples.len() == MAX_SAMPLES {
             self.samples.pop_front();
         }
@@ -77,6 +81,8 @@ impl Pace {
         let was_regular = self.block_time.is_some();
         self.block_time = regular_gap(self.samples.make_contiguous());
         self.hits = self.hits.saturating_add(1);
+
+        // Plan the next poll for one block time after this one, less the advance.
         let time = self.block_time.unwrap_or_default();
         // A late block, or a poll that a busy machine has delayed, moves the later polls by one interval at most.
         let gap = last.map_or(Duration::ZERO, |last| timestamp.saturating_duration_since(last.timestamp));

@@ -124,9 +124,9 @@ impl Rpc {
         self.pool.chain_id
     }
 
-    /// The wait of a task that reads the chain regularly: at least this time, and this number of blocks once a
-    /// follower knows the block time. So its requests per block are limited on slow chains too. On a fast chain these
-    /// are standard blocks.
+    /// The pause between the rounds of a task that reads the chain regularly: the longer of `time` and the time of
+    /// `blocks` blocks, or just `time` while the block time is unknown. So the task's requests per block are limited on
+    /// slow chains too. On a chain with several blocks a second, each of `blocks` counts as two seconds.
     #[must_use]
     pub fn interval(&self, (time, blocks): (Duration, u32)) -> Duration {
         let is_scaled = self.block_scale().is_above_one();
@@ -280,6 +280,9 @@ impl Pool {
             if rounds == 1 && self.caller == Caller::Command && !is_broadcast(&request) {
                 deadline = deadline.max(Instant::now() + COMMAND_TIMEOUT);
             }
+
+            // No endpoint has served the request. Try again shortly if one only lacked the block, and otherwise when
+            // the first backoff ends.
             let retry_at = self.endpoints.iter().filter_map(Endpoint::backoff_until).min();
             let again =
                 if behind { Instant::now() + RETRY_DELAY } else { retry_at.unwrap_or_else(Instant::now) };

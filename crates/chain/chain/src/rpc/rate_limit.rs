@@ -12,7 +12,8 @@ const INCREASE_PER_SECOND: f64 = 1.1;
 /// Requests a second: the lowest limit, and the one above which no limit is needed.
 const BOUNDS: (f64, f64) = (1.0, 200.0);
 const SECOND: Duration = Duration::from_secs(1);
-/// After more requests than this since the last refusal, another one does not lower the rate.
+/// A refusal lowers the rate only if at most this many requests were made since the previous refusal. So rare refusals
+/// are tolerated.
 const TOLERATED_INTERVAL: u32 = 20;
 /// The part of a limit that requests in the background may use.
 const BACKGROUND_SHARE: f64 = 0.1;

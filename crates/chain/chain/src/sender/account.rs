@@ -103,7 +103,9 @@ impl Account {
         })
     }
 
-    /// Whether the transaction reverted because a guarded call failed that had not failed in the estimate.
+    /// Whether the transaction reverted for lack of gas for a guarded call. That is an inner call whose failure the
+    /// contracts tolerate, but only if it had a large fixed amount of gas. The estimate does not include that amount if
+    /// the call succeeded in it. This repeats the transaction in its block, with its gas limit, to see the error.
     pub(super) async fn lacked_guarded_gas(&self, job: &Job, receipt: &TransactionReceipt) -> bool {
         let Some(attempt) = job.attempts.last() else { return false };
         let call = self.provider.call(self.request(job).with_gas_limit(attempt.gas));
@@ -164,8 +166,8 @@ impl Account {
     pub(super) async fn broadcast(&self, raw: &Bytes) -> Result<Broadcast, TransportError> {
         match self.provider.send_raw_transaction(raw).await {
             Ok(_) => Ok(Broadcast::Accepted),
-            // This very transaction may have used the nonce, if an earlier answer was lost: its receipt will show
-            // it.
+            // A used nonce counts as accepted too. If an earlier answer was lost, this very transaction may have used
+            // it, and its receipt will show that.
             Err(error) if message_contains(&error, ALREADY_KNOWN) || message_contains(&error, NONCE_USED) => {
                 Ok(Broadcast::Accepted)
             }

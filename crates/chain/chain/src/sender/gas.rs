@@ -3,15 +3,17 @@
 /// The most that a transaction may have on chains with EIP-7825.
 const GAS_CAP: u64 = 1 << 24;
 
-/// What a transaction must have left when a guarded call of the contracts fails (docs/reference/contracts.md).
+/// The gas that a transaction must have left for a guarded call: an inner call whose failure the contracts tolerate,
+/// but only if it had enough gas (docs/reference/contracts.md).
 pub(super) const GUARDED_GAS: u64 = 2_900_000;
 
 alloy::sol! {
-    /// The revert when it has less.
+    /// The revert of a transaction whose guarded call has failed with less gas than that.
     error Guarded_TooLittleGas(uint256 needed);
 }
 
-/// An estimate with a margin, which alone never takes it over the cap. A chain that estimates more has no cap.
+/// Adds a margin, in gas, to an estimate, but not beyond the cap of EIP-7825. An estimate above the cap shows that the
+/// chain has no cap, and gets the whole margin.
 #[must_use]
 pub fn gas_limit(estimate: u64, margin: u64) -> u64 {
     let limit = estimate.saturating_add(margin);

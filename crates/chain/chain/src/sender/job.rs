@@ -1,4 +1,7 @@
 //! The body of an intent in the journal: the call, every transaction that was sent for it, and its outcome.
+//!
+//! An intent is a call that a daemon wants made once, and the journal is the table of intents in its store. A `Job`
+//! here has nothing to do with a tenant's jobs.
 
 use alloy::primitives::{Address, B256, Bytes, U256};
 use alloy::rpc::types::TransactionReceipt;
@@ -23,7 +26,8 @@ pub(crate) struct Job {
     pub(crate) mined: Option<MinedTransaction>,
     #[serde(default)]
     pub(crate) failure: Option<Failure>,
-    /// A transaction with an earlier nonce was mined, and failed for lack of gas.
+    /// Whether an earlier transaction for this call was mined and ran out of gas. The call is then sent once more, with
+    /// a new nonce and more gas.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) ran_out_of_gas: bool,
     /// Whether a person waits for the transaction; see [`super::Sender::for_command`].
@@ -82,7 +86,8 @@ impl Job {
         })
     }
 
-    /// Whether a transaction used nearly its whole gas limit. Each nested call keeps a 64th back.
+    /// Whether a transaction used at least 15/16 of its gas limit, which counts as running out of gas. It need not have
+    /// used all, since each nested call keeps a 64th of the gas back (EIP-150).
     pub(crate) fn has_used_its_gas(&self, receipt: &TransactionReceipt) -> bool {
         self.attempts.last().is_some_and(|attempt| receipt.gas_used >= attempt.gas - attempt.gas / 16)
     }

@@ -1,7 +1,8 @@
 //! Estimates a transaction in the next block, which is the first one that can contain it.
 //!
-//! Nodes of the OP stack may run a call at `pending` in the newest sealed block. A contract cannot read that block's
-//! hash there, so every order would seem to lack its seed for one block longer than it does.
+//! An order is resolved with a seed, which can be the hash of a block, and a contract can read that hash only in a
+//! later block. Nodes of the OP stack may run a call at `pending` in the newest sealed block instead of the next one.
+//! So every order would seem to lack its seed for one block longer than it does.
 
 use alloy::eips::BlockId;
 use alloy::primitives::{B256, U64};
@@ -32,7 +33,8 @@ fn lacks_seed(error: &TransportError) -> bool {
     revert_from_rpc(error).is_some_and(|revert| SEED_IS_NOT_READY.contains(&revert.code.as_str()))
 }
 
-/// Tells the node the next block's number. `None` if the call fails there too, or if the node cannot do that.
+/// Estimates again, with overrides that give the call the next block's number and the head's hash. `None` if the call
+/// fails there too, or if the node does not support these overrides.
 async fn estimate_after_head(provider: &DynProvider, call: TransactionRequest) -> Option<u64> {
     let head = provider.get_block(BlockId::latest()).await.ok()??.header;
     let block_overrides = json!({
@@ -44,6 +46,7 @@ async fn estimate_after_head(provider: &DynProvider, call: TransactionRequest) -
     let probe = json!({ "data": RETURN_PARENT_HASH });
     let probe = provider.raw_request::<_, B256>("eth_call".into(), parameters(probe));
     let (gas, parent_hash) = tokio::try_join!(estimate, probe).ok()?;
-    // Where the hash is missing the seed counts as lost, and the estimate would be that of a refund.
+    // The probe shows whether the node lets contracts read the head's hash. If not, the contract would take the seed
+    // for lost and refund the order, and the estimate would be that of the refund.
     (!parent_hash.is_zero()).then(|| gas.to())
 }

@@ -51,7 +51,8 @@ pub(super) struct Worker {
     finality: FinalityChecks,
     /// Keys of the intents that were queued at the last tick.
     queued: HashSet<String>,
-    /// The last tick left out the checks.
+    /// Whether the last tick skipped the checks of sent and mined intents and of the balance, to send a new intent
+    /// sooner.
     was_urgent: bool,
     /// When a node last refused one of the daemon's own transactions because the account could not pay.
     lacked_funds_at: Option<Instant>,
@@ -118,7 +119,7 @@ impl Worker {
             }
             self.journal.ok();
             retries = backoff.start();
-            // Some chains mine a transaction at once.
+            // After a change of the journal, the next tick comes soon, since some chains mine a transaction at once.
             let wait = if has_changed { self.poll } else { self.heads.interval() };
             has_changed = tokio::select! {
                 biased;
@@ -137,7 +138,8 @@ impl Worker {
         if self.lacked_funds_at.is_some_and(|at| at.elapsed() < MAX_WAIT) {
             queued.retain(|intent| Job::from_intent(intent).is_ok_and(|job| job.is_command));
         }
-        // A new intent may have a deadline and the endpoint a rate limit, so the checks wait, but for one tick only.
+        // A new intent may have a deadline, and the endpoint may have a rate limit. So a tick with a new intent skips
+        // the checks of sent and mined intents and of the balance. The next tick never skips them.
         let is_urgent = self.note_queued(&queued) && self.room() > 0 && !self.was_urgent;
         self.was_urgent = is_urgent;
         if is_urgent {
@@ -145,6 +147,8 @@ impl Worker {
             mined.clear();
         }
         self.finality.note_rollbacks(self.heads.rollbacks());
+
+        // Read all that the intents need from the chain, in parallel.
         let needs_nonces = !queued.is_empty() || !sent.is_empty();
         let needs_balance = !is_urgent && self.balance.is_due();
         let (prepared, nonces, lookups, receipts, balance) = tokio::join!(
@@ -155,7 +159,8 @@ impl Worker {
             OptionFuture::from(needs_balance.then(|| self.account.balance())),
         );
         let nonces = nonces.transpose()?;
-        // A failure to send does not stop the checks.
+
+        // Act on the answers. An error in sending is returned only at the end, so that it does not stop the checks.
         let mut sending = Ok(());
         if let Some(nonces) = &nonces {
             self.note_nonces(nonces);
