@@ -37,12 +37,12 @@ pub async fn find_network(typed: &str) -> Result<NetworkFile> {
 }
 
 async fn download_file(url: &Url, provenance: Provenance) -> Result<Vec<u8>> {
-    let transactor = match provenance {
+    let client = match provenance {
         // A proxy or a redirect would let another machine answer, perhaps without HTTPS.
         Provenance::ThisMachine => iono_http::client_builder().no_proxy().redirect(Policy::none()),
         Provenance::Elsewhere => iono_http::client_builder(),
     };
-    download(transactor, url, &format!("cannot get a network file from {}", redacted(url))).await
+    download(client, url, &format!("cannot get a network file from {}", redacted(url))).await
 }
 
 /// A bare word is always a name, so that a file in the current folder can never pass for a well-known network.

@@ -8,7 +8,7 @@ use iono_host::gpu_room::GpuRoom;
 use iono_host::market::host_id::HostId;
 use iono_host::node::free_beside_leases;
 use iono_puzzle_gpu::Speed;
-use iono_puzzle_gpu::transactor::MeasuredCard;
+use iono_puzzle_gpu::client::MeasuredCard;
 use iono_reader::chain::Chain;
 use iono_reader::measurements::{GpuCheck, GpuSpeed, Measurements};
 use iono_reader::providers::Provider;

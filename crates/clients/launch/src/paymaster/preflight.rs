@@ -61,8 +61,8 @@ async fn check_bundler(url: &Url, chain_id: u64) -> Result<()> {
 async fn ask<T: DeserializeOwned>(url: &Url, method: &str) -> Result<T> {
     let request = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": [] });
     let body = async {
-        let transactor = iono_http::client_builder().timeout(TIMEOUT).build()?;
-        let response = transactor.post(url.clone()).json(&request).send().await?.error_for_status()?;
+        let client = iono_http::client_builder().timeout(TIMEOUT).build()?;
+        let response = client.post(url.clone()).json(&request).send().await?.error_for_status()?;
         iono_chain::read_body(response, MAX_ANSWER_BYTES).await
     };
     let body = body.await.map_err(reqwest::Error::without_url);
