@@ -15,7 +15,7 @@
 //! let out = Path::new("addresses.json");
 //! let options = Options { plan: Some(&plan), is_devnet: false, contracts: &contracts, out };
 //!
-//! let deployment = Deployment::plan(client, options).await?;
+//! let deployment = Deployment::plan(transactor, options).await?;
 //! println!("{} transactions are missing", deployment.cost.transactions);
 //! let book = deployment.send(|step| println!("{step}")).await?;
 //! println!("the escrow is at {}", book.escrow);
