@@ -91,9 +91,10 @@ async fn settings(context: &Context, args: &Watch, destinations: &Destinations) 
     let folder = context.home.root().join("watch");
     let usual_file = state_file_in(&folder, &market, context.address().await?, destinations);
     let state_file = args.state.clone().unwrap_or(usual_file);
+    let whole_seconds = |time: Duration| Duration::from_secs(time.as_secs());
     let timing = Timing {
-        grace_period_seconds: args.patience.as_secs(),
-        reminder_seconds: Some(args.remind.as_secs()).filter(|seconds| *seconds > 0),
+        grace_period: whole_seconds(args.patience),
+        reminder: Some(whole_seconds(args.remind)).filter(|pause| !pause.is_zero()),
     };
     let interval = args.interval.map(|seconds| Duration::from_secs(seconds.into()));
     Ok(Settings { timing, interval, ignored: args.ignore.clone(), state_file })

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use iono_client::{ErrorContext as _, ErrorKind, Manifest, Result};
 use iono_controller::setup::{
@@ -28,7 +29,7 @@ pub(super) async fn from_arguments(context: &Context, args: &Up) -> Result<Reque
         money: money(&args.money, context.credential().is_some()),
         listener: listener(&args.gateway, !args.no_start)?,
         snapshots: SnapshotOptions {
-            every_secs: args.snapshots.snapshot_every,
+            interval: args.snapshots.snapshot_every.map(seconds),
             keep: args.snapshots.snapshot_keep,
             method: args.snapshots.consistency.method(),
         },
@@ -81,13 +82,13 @@ fn replicas(args: &Replicas) -> ReplicaOptions {
     ReplicaOptions {
         range: args.replicas,
         requests_per_replica: args.target,
-        lease_secs: args.duration,
-        grace_secs: args.grace,
-        start_secs: args.start_timeout,
-        abandon_secs: args.abandon,
-        drain_secs: args.drain,
-        scale_up_secs: args.scale_up_after,
-        scale_down_secs: args.idle,
+        lease: args.duration.map(seconds),
+        grace: args.grace.map(seconds),
+        start: args.start_timeout.map(seconds),
+        abandon: args.abandon.map(seconds),
+        drain: args.drain.map(seconds),
+        scale_up: args.scale_up_after.map(seconds),
+        scale_down: args.idle.map(seconds),
     }
 }
 
@@ -129,8 +130,12 @@ fn listener(args: &Gateway, starts_here: bool) -> Result<ListenerOptions> {
         certificate,
         acme_directory: args.acme_directory.clone(),
         acme_contact: args.acme_contact.clone(),
-        max_wait_secs: args.max_wait,
+        max_wait: args.max_wait.map(seconds),
         max_waiting: args.max_waiting,
         metrics: args.metrics,
     })
+}
+
+fn seconds(count: u32) -> Duration {
+    Duration::from_secs(count.into())
 }

@@ -1,22 +1,23 @@
 //! Decides which findings are new, worse, to be repeated or resolved.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use iono_time::WEEK;
+use iono_time::{Timestamp, days};
 use serde::{Deserialize, Serialize};
 
 use crate::finding::{Finding, Severity};
 
-/// A reported episode is forgotten when no update has contained it for this many seconds.
-const EPISODE_MEMORY_SECONDS: u64 = WEEK;
+/// A reported episode is forgotten when no update has contained it for this long.
+const EPISODE_MEMORY: Duration = days(7);
 
 /// When findings are reported.
 #[derive(Debug, Clone, Copy)]
 pub struct Timing {
     /// How long a matter that often passes by itself has to last, and to stay away, until that is reported.
-    pub grace_period_seconds: u64,
+    pub grace_period: Duration,
     /// After how long a finding that still holds is repeated; `None` for never.
-    pub reminder_seconds: Option<u64>,
+    pub reminder: Option<Duration>,
 }
 
 /// Why a finding is reported.
@@ -50,21 +51,21 @@ pub enum Visibility {
 
 /// The findings that hold. Each has a subject `S`, which has to be read to tell whether it still does.
 ///
-/// Times are the watching machine's, in unix seconds, since they have to pass without the chain too.
+/// Times are the watching machine's, since they have to pass without the chain too.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Tracker<S> {
     entries: BTreeMap<String, Entry<S>>,
     /// When an update last contained each reported episode. An episode is a finding with the time at which it began.
     #[serde(default)]
-    episodes: BTreeMap<String, u64>,
+    episodes: BTreeMap<String, Timestamp>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Entry<S> {
     #[serde(rename = "finding")]
     last_seen: Observed<S>,
-    first_seen_at: u64,
-    absent_since: Option<u64>,
+    first_seen_at: Timestamp,
+    absent_since: Option<Timestamp>,
     reported: Option<Reported>,
 }
 
@@ -78,7 +79,7 @@ struct Observed<S> {
 /// What the tenant was last told.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Reported {
-    at: u64,
+    at: Timestamp,
     severity: Severity,
     level: u64,
 }
@@ -103,9 +104,9 @@ impl<S> Tracker<S> {
         findings: Vec<(S, Finding)>,
         visibility: impl Fn(&S) -> Visibility,
         timing: Timing,
-        now: u64,
+        now: Timestamp,
     ) -> Vec<(Change, Finding)> {
-        self.episodes.retain(|_, seen_at| now.saturating_sub(*seen_at) < EPISODE_MEMORY_SECONDS);
+        self.episodes.retain(|_, seen_at| now.saturating_duration_since(*seen_at) < EPISODE_MEMORY);
         let mut absent = std::mem::take(&mut self.entries);
         let mut reports = Vec::new();
         for (subject, finding) in findings {
@@ -139,9 +140,16 @@ impl<S> Tracker<S> {
 
     /// Takes a finding that has held from its start until `ended_at`. Returns whether it has to be reported as an event,
     /// since it has outlasted the grace period and no look has reported it.
-    pub fn note_past(&mut self, finding: &Finding, ended_at: u64, timing: Timing, now: u64) -> bool {
+    pub fn note_past(
+        &mut self,
+        finding: &Finding,
+        ended_at: Timestamp,
+        timing: Timing,
+        now: Timestamp,
+    ) -> bool {
         let Some((episode, since)) = episode_of(finding).zip(finding.since) else { return false };
-        let has_lasted = ended_at.saturating_sub(since) >= timing.grace_period_seconds;
+        let has_lasted =
+            ended_at.saturating_duration_since(Timestamp::from_secs(since)) >= timing.grace_period;
         has_lasted && self.episodes.insert(episode, now).is_none()
     }
 
@@ -170,7 +178,7 @@ impl<S> Entry<S> {
         &self.last_seen.finding
     }
 
-    fn change_while_present(&mut self, timing: Timing, now: u64) -> Option<Change> {
+    fn change_while_present(&mut self, timing: Timing, now: Timestamp) -> Option<Change> {
         let change = self.due_change(timing, now);
         let Finding { severity, level, may_pass, .. } = *self.finding();
         if change.is_some() {
@@ -184,20 +192,20 @@ impl<S> Entry<S> {
         change
     }
 
-    fn due_change(&self, timing: Timing, now: u64) -> Option<Change> {
+    fn due_change(&self, timing: Timing, now: Timestamp) -> Option<Change> {
         let Some(reported) = self.reported else {
             // The start may come from another machine's clock, which must not put the report off.
-            let since = self.finding().since.unwrap_or(now).min(self.first_seen_at);
+            let since = self.finding().since.map_or(now, Timestamp::from_secs).min(self.first_seen_at);
             return self.has_lasted(since, timing, now).then_some(Change::New);
         };
         if self.finding().severity > reported.severity || self.finding().level > reported.level {
             return Some(Change::Worse);
         }
-        let is_due = now.saturating_sub(reported.at) >= timing.reminder_seconds?;
+        let is_due = now.saturating_duration_since(reported.at) >= timing.reminder?;
         (is_due && self.finding().severity > Severity::Info).then_some(Change::Reminder)
     }
 
-    fn fate_while_absent(&mut self, visibility: Visibility, timing: Timing, now: u64) -> Fate {
+    fn fate_while_absent(&mut self, visibility: Visibility, timing: Timing, now: Timestamp) -> Fate {
         match visibility {
             Visibility::Unseen => Fate::Kept,
             Visibility::Seen | Visibility::Gone if self.reported.is_none() => Fate::Forgotten,
@@ -213,8 +221,8 @@ impl<S> Entry<S> {
         }
     }
 
-    fn has_lasted(&self, since: u64, timing: Timing, now: u64) -> bool {
-        !self.finding().may_pass || now.saturating_sub(since) >= timing.grace_period_seconds
+    fn has_lasted(&self, since: Timestamp, timing: Timing, now: Timestamp) -> bool {
+        !self.finding().may_pass || now.saturating_duration_since(since) >= timing.grace_period
     }
 }
 

@@ -3,6 +3,7 @@
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::{Control, Description, Folder, Relocation, ServiceKey, Status, health, until_followed};
 use iono_hosted::{Host, OwnedHost};
+use iono_time::Timestamp;
 
 use crate::tenant::Tenant;
 
@@ -70,7 +71,7 @@ pub async fn acknowledge_loss(tenant: &dyn Tenant, service: Named<'_>) -> Result
     let status = status(tenant, service).await?;
     let Some(loss) = status.finding(health::DATA_LOST) else { return Ok(None) };
     let acknowledge = |description: &mut Description| {
-        description.acknowledged_loss = loss.since;
+        description.acknowledged_loss = loss.since.map(Timestamp::from_secs);
         Ok(())
     };
     change(tenant, service, acknowledge).await?;

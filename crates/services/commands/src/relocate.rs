@@ -270,7 +270,7 @@ async fn until_adopted(relocation: &Relocation, name: &str) -> Result<()> {
 }
 
 async fn until_drained(relocation: &Relocation, former: &Description) -> Result<()> {
-    let timeout = Duration::from_secs(former.replicas.times.drain_secs) + usual_timeout(former);
+    let timeout = former.replicas.times.drain + usual_timeout(former);
     if becomes_true(timeout, || Ok(!relocation.is_requested())).await? {
         return Ok(());
     }

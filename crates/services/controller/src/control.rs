@@ -7,7 +7,6 @@ use iono_client::time::format_span;
 use iono_client::{Error, ErrorKind, Result};
 use iono_service_rules::{ReplicaState, State as RuleState, Version};
 use iono_tasks::Periodic;
-use iono_time::MINUTE;
 
 use crate::description::Description;
 use crate::status::{State, Status};
@@ -15,11 +14,11 @@ use crate::workload::version_name;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A controller in a lease may take this long to start, or to be reached again.
-const MAX_SILENCE: Duration = Duration::from_secs(2 * MINUTE);
+const MAX_SILENCE: Duration = Duration::from_mins(2);
 /// While a controller follows another description than a command's, the command reads this often which one it was given.
 const OVERTAKING_CHECK_PAUSE: Duration = Duration::from_secs(2);
 /// The time for a replica's order and for the requests of the one that it replaces.
-const ORDER_SECS: u64 = 5 * MINUTE;
+const ORDER_TIME: Duration = Duration::from_mins(5);
 
 /// The handle by which commands reach a controller, wherever it runs.
 #[async_trait]
@@ -38,8 +37,8 @@ pub trait Control: Send + Sync {
 pub fn usual_timeout(description: &Description) -> Duration {
     let replicas = &description.replicas;
     // A version is given up after it has failed at two providers.
-    let starts = u64::from(replicas.min.max(2));
-    Duration::from_secs((replicas.times.start_secs + ORDER_SECS) * starts)
+    let starts = replicas.min.max(2);
+    (replicas.times.start + ORDER_TIME) * starts
 }
 
 /// Waits until the service runs as its description says, and passes on each status. It fails as soon as the service

@@ -29,12 +29,13 @@ use std::time::{Duration, Instant};
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_gateway::{Gateway, Load};
+use iono_primitives::LeaseId;
 use iono_service_rules::health::Outages;
 use iono_service_rules::{
     self as rules, ChainView, Decision, Funds, LastOrder, Memory, Observation, Rollout, Settings, Times,
     Version, decide,
 };
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tracing::Span;
 
 use self::claim::{Claim, ClaimStatus};
@@ -47,7 +48,6 @@ use self::order::{OrderCost, OrderFailure, PlacedOrder};
 use self::releases::Releases;
 use self::replica_steps::{Lookup, ProviderReport};
 use self::replicas::{Replica, Replicas};
-pub use self::run::{RunOptions, run};
 use self::saved::Saved;
 use self::schedule::Job;
 use self::updates::Refusals;
@@ -56,6 +56,8 @@ use self::workload_failure::WorkloadFailure;
 use crate::description::Description;
 use crate::folder::Folder;
 use crate::signers::SignerSecret;
+
+pub use self::run::{RunOptions, run};
 
 /// The number of leases beyond the largest number of replicas, while one is replaced.
 const SURGE: u32 = 1;
@@ -69,17 +71,17 @@ enum Outcome {
     Quoted(Result<OrderCost>),
     Ordered(Version, Result<PlacedOrder, OrderFailure>),
     /// The lease with this number was extended or closed.
-    Changed(u64, Result<()>),
+    Changed(LeaseId, Result<()>),
     /// The chain names this version for this lease.
-    Staged(u64, Version, Result<()>),
+    Staged(LeaseId, Version, Result<()>),
     /// The manifest of a replica, as of this number of its changes.
-    LookedUp(u64, Option<u16>, Lookup),
-    Routed(u64, Result<link::Route>),
-    Delivered(u64, Result<()>),
+    LookedUp(LeaseId, Option<u16>, Lookup),
+    Routed(LeaseId, Result<link::Route>),
+    Delivered(LeaseId, Result<()>),
     /// What a replica's provider says of it; `None` if the provider has not answered.
-    Asked(u64, Option<ProviderReport>),
+    Asked(LeaseId, Option<ProviderReport>),
     /// The last lines of a replica's log; `None` if the log has none, or cannot be read.
-    LastLines(u64, Option<String>),
+    LastLines(LeaseId, Option<String>),
     MarketAsked(bool),
     HostProlonged(Result<()>),
     Data(Box<DataOutcome>),
@@ -89,7 +91,7 @@ enum Outcome {
 
 impl Outcome {
     /// The number of the lease that the job has worked on, if it was for one replica.
-    fn lease(&self) -> Option<u64> {
+    fn lease(&self) -> Option<LeaseId> {
         match self {
             Self::Changed(id, _)
             | Self::Staged(id, ..)
@@ -109,7 +111,7 @@ enum Ordering {
     /// The state of the last order, as the rules are told it.
     Told(LastOrder),
     /// The order is in a block under this number, and no view has had the chance to list it.
-    Placed(u64),
+    Placed(LeaseId),
 }
 
 /// The latest failures, which the status names as causes.
@@ -242,7 +244,7 @@ impl Controller {
         self.replicas.renew_links(&self.description, &self.secret);
         self.replicas.note_health(self.gateway.replicas());
         let has_volumes = self.description.snapshots.is_some();
-        let start_timeout = Duration::from_secs(self.description.replicas.times.start_secs);
+        let start_timeout = self.description.replicas.times.start;
         self.data.observe(self.replicas.members(self.decision.as_ref()), start_timeout);
         self.memory.note_awaited_handovers(&self.data.awaited_handovers());
         if let Some(observation) = self.observe() {
@@ -272,7 +274,7 @@ impl Controller {
     /// Tells the gateway which replicas there are, and which of them get requests.
     fn route_requests(&mut self) {
         let mut replicas = self.replicas.for_gateway(&self.draining());
-        let max_drain = Duration::from_secs(self.description.replicas.times.drain_secs);
+        let max_drain = self.description.replicas.times.drain;
         self.gateway.set_busy_timeout(max_drain);
         let former = self.former_replicas.update(&self.gateway.replicas(), max_drain, Instant::now());
         replicas.extend_from_slice(former);
@@ -280,7 +282,7 @@ impl Controller {
     }
 
     /// The replicas that get no new requests.
-    fn draining(&self) -> Vec<u64> {
+    fn draining(&self) -> Vec<LeaseId> {
         if self.description.snapshots.is_none() {
             return self.decision.as_ref().map(|decision| decision.draining.clone()).unwrap_or_default();
         }
@@ -302,6 +304,8 @@ impl Controller {
 
     fn settings(&self) -> Settings {
         let replicas = &self.description.replicas;
+        // The rules count in whole seconds.
+        let handover_time = Duration::from_secs(self.data.handover_time().as_secs());
         Settings {
             wanted: self.releases.wanted().workload.version,
             fallback: self.releases.fallback_version(),
@@ -311,10 +315,7 @@ impl Controller {
             surge: SURGE,
             requests_per_replica: replicas.requests_per_replica.max(1),
             has_volumes: self.description.snapshots.is_some(),
-            times: Times {
-                start_secs: replicas.times.start_secs + self.data.handover_time().as_secs(),
-                ..replicas.times
-            },
+            times: Times { start: replicas.times.start + handover_time, ..replicas.times },
         }
     }
 
@@ -336,7 +337,7 @@ impl Controller {
         }
         self.load = self.gateway.take_load();
         Some(Observation {
-            now: unix_now(),
+            now: Timestamp::now(),
             chain,
             peak_requests: u32::try_from(self.load.peak).unwrap_or(u32::MAX),
             reaches_providers: self
@@ -401,11 +402,11 @@ impl Controller {
             }
             Outcome::Routed(id, Ok(route)) => self.replicas.set_route(id, route),
             Outcome::Routed(id, Err(error)) => {
-                tracing::warn!(lease = id, error = error.message, "cannot read a route")
+                tracing::warn!(lease = id.0, error = error.message, "cannot read a route")
             }
             Outcome::Delivered(id, Ok(())) => self.replicas.note_delivered(id),
             Outcome::Delivered(id, Err(error)) => {
-                tracing::warn!(lease = id, error = error.message, "a replica has not started")
+                tracing::warn!(lease = id.0, error = error.message, "a replica has not started")
             }
             Outcome::Asked(id, report) => self.take_report(id, report),
             Outcome::LastLines(id, lines) => self.take_last_lines(id, lines),
@@ -419,12 +420,12 @@ impl Controller {
         }
     }
 
-    fn take_report(&mut self, id: u64, report: Option<ProviderReport>) {
+    fn take_report(&mut self, id: LeaseId, report: Option<ProviderReport>) {
         let is_rolled_out =
             |replicas: &Replicas| replicas.get(id).and_then(Replica::rollout) == Some(Rollout::Done);
         let was_rolled_out = is_rolled_out(&self.replicas);
         if let Some(problem) = self.replicas.note_report(id, report) {
-            tracing::warn!(lease = id, problem, "a replica does not serve");
+            tracing::warn!(lease = id.0, problem, "a replica does not serve");
             self.causes.workload.reason = Some(problem);
         }
         if !was_rolled_out && is_rolled_out(&self.replicas) {
@@ -444,9 +445,9 @@ impl Controller {
         self.causes.chain = None;
         self.replicas.update(&view);
         for provider in self.replicas.take_declines() {
-            tracing::info!(provider, "a provider has not taken a direct order; ordering again");
+            tracing::info!(provider = provider.0, "a provider has not taken a direct order; ordering again");
             if let Some(connection) = &self.connection {
-                connection.keeper.note_declined(provider);
+                connection.keeper.note_declined(provider.0);
             }
         }
         // An older view may lack the controller's own claim or order.
@@ -501,8 +502,8 @@ impl Controller {
 
 /// The span of the controller's work on one replica. It has no parent, so that a job which is started within one such
 /// span does not name its lease twice.
-fn lease_span(id: u64) -> Span {
-    tracing::info_span!(parent: None, "lease", id)
+fn lease_span(id: LeaseId) -> Span {
+    tracing::info_span!(parent: None, "lease", id = id.0)
 }
 
 /// Keeps the latest failure of a kind, and logs it unless it is the same as before.

@@ -1,5 +1,7 @@
 //! What a day of a service costs in dollars, with the gas of its controller.
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
 use iono_client::chain::GasUse;
@@ -39,9 +41,9 @@ pub fn daily_rent(lease: &LeaseWords) -> U256 {
     lease.rate().extension_cost(0, DAY, lease.decimals, lease.payer_fee)
 }
 
-/// The extensions that keep some replicas paid for some days, if each adds `lease_secs`.
-pub fn extension_gas(replica_count: u64, lease_secs: u64, days: u64) -> GasUse {
-    let extensions = (replica_count * days * DAY).div_ceil(lease_secs.max(1));
+/// The extensions that keep some replicas paid for some days, if each adds `extension`.
+pub fn extension_gas(replica_count: u64, extension: Duration, days: u64) -> GasUse {
+    let extensions = (replica_count * days * DAY).div_ceil(extension.as_secs().max(1));
     GasUse {
         transactions: extensions,
         gas: extensions.saturating_mul(EXTENSION_GAS.gas),
@@ -51,8 +53,6 @@ pub fn extension_gas(replica_count: u64, lease_secs: u64, days: u64) -> GasUse {
 
 #[cfg(test)]
 mod tests {
-    use iono_time::HOUR;
-
     use super::*;
 
     #[test]
@@ -60,7 +60,10 @@ mod tests {
         for (replicas, lease_hours, days, extensions) in
             [(0, 6, 1, 0), (2, 6, 1, 8), (2, 6, 30, 240), (1, 48, 1, 1)]
         {
-            assert_eq!(extension_gas(replicas, lease_hours * HOUR, days).transactions, extensions);
+            assert_eq!(
+                extension_gas(replicas, Duration::from_hours(lease_hours), days).transactions,
+                extensions
+            );
         }
     }
 }

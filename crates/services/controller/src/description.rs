@@ -13,7 +13,7 @@ use iono_primitives::Rate;
 use iono_primitives::money::format_decimal;
 use iono_service_rules::Times;
 use iono_snapshots::Hook;
-use iono_time::HOUR;
+use iono_time::{HOUR, Timestamp};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -49,16 +49,17 @@ pub struct Description {
     /// How its volumes are kept, if it has persistent ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshots: Option<Snapshots>,
-    /// The time of the latest loss of data that the owner has acknowledged, in unix seconds.
+    /// The time of the latest loss of data that the owner has acknowledged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub acknowledged_loss: Option<u64>,
+    pub acknowledged_loss: Option<Timestamp>,
 }
 
 /// The snapshots of a service with persistent volumes.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshots {
-    /// The seconds from the end of one snapshot to the beginning of the next.
-    pub every_secs: u64,
+    /// The time from the end of one snapshot to the beginning of the next.
+    #[serde(rename = "every_secs", with = "iono_time::seconds")]
+    pub interval: Duration,
     /// The number of snapshots that are kept.
     pub keep: NonZeroU32,
     /// The command that runs before each snapshot. Without a hook, the replica is stopped.
@@ -141,7 +142,8 @@ pub struct ListenerSettings {
     /// The keys of which a visitor needs one. With `None`, everybody is served.
     pub api_keys: Option<Vec<ApiKey>>,
     /// How long a request waits for a replica.
-    pub max_wait_secs: u64,
+    #[serde(rename = "max_wait_secs", with = "iono_time::seconds")]
+    pub max_wait: Duration,
     /// The largest number of requests that wait.
     pub max_waiting: usize,
     /// Where metrics and health checks are served.
@@ -217,7 +219,7 @@ impl Description {
 pub(crate) fn order_price(token: u16, max_rate: Rate, times: &Times) -> Price {
     // A rounded price could be above the highest rate of the spending key.
     let hourly = format_decimal(U256::from(max_rate.0) * U256::from(HOUR), RATE_DECIMALS);
-    let seconds = u32::try_from(times.lease_secs).unwrap_or(u32::MAX);
+    let seconds = u32::try_from(times.lease.as_secs()).unwrap_or(u32::MAX);
     Price { token: Some(token.to_string()), max_rate: Some(hourly), duration: Some(seconds) }
 }
 
@@ -261,7 +263,7 @@ impl ListenerSettings {
             http: Some(self.listen),
             https,
             access: self.access(),
-            max_wait: Duration::from_secs(self.max_wait_secs),
+            max_wait: self.max_wait,
             max_waiting: self.max_waiting,
             ..GatewayConfig::default()
         }

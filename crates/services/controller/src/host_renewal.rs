@@ -4,37 +4,48 @@
 //! Without a bound, the provider of a lost host could go on doing that for ever. So the renewal has a last time and a
 //! budget, which the controller moves on while it runs.
 
+use std::time::Duration;
+
 use iono_bindings::LeaseWords;
 use iono_client::leases::existing_lease;
 use iono_client::spending_keys::RenewalTerms;
 use iono_client::{Client, Result};
-use iono_time::{DAY, WEEK};
+use iono_primitives::LeaseId;
+use iono_time::{Timestamp, days};
 
 /// For how long a host renews beyond its next two periods, unless somebody moves that on.
-pub const HOST_RENEWAL_SECS: u64 = 30 * DAY;
-/// The end of a host's renewal is moved by at least this many seconds, since each move costs gas.
-const MIN_STEP_SECS: u64 = WEEK;
+pub const HOST_RENEWAL_TIME: Duration = days(30);
+/// The end of a host's renewal is moved by at least this much, since each move costs gas.
+const MIN_STEP: Duration = days(7);
 /// Earlier releases named a last time beyond this, in place of none.
-const ENDLESS_SECS: u64 = 100 * 365 * DAY;
+const ENDLESS: Duration = days(100 * 365);
 
-/// Lets a host's lease renew for `span_secs` from now. It sends nothing if its renewal reaches about as far already.
-pub async fn renew_host_for(client: &Client, lease: u64, period_seconds: u32, span_secs: u64) -> Result<()> {
-    let host = client.lease(lease);
+/// Lets a host's lease renew for `span` from now. It sends nothing if its renewal reaches about as far already.
+pub async fn renew_host_for(
+    client: &Client,
+    lease: LeaseId,
+    period_seconds: u32,
+    span: Duration,
+) -> Result<()> {
+    let host = client.lease(lease.0);
     let present = host.renewal().await?.map(|status| status.terms());
-    let words = existing_lease(client.chain(), lease).await?;
+    let words = existing_lease(client.chain(), lease.0).await?;
     let (_, now) = client.chain().head().await?;
-    let until = now + span_secs + 2 * u64::from(period_seconds);
+    let period = Duration::from_secs(period_seconds.into());
+    let until = Timestamp::from_secs(now) + span + 2 * period;
     if present.is_none_or(|present| needs_new_terms(&present, &words, until)) {
-        host.set_renewal(Some(RenewalTerms::at_present_rate(&words, period_seconds, until))).await?;
+        host.set_renewal(Some(RenewalTerms::at_present_rate(&words, period_seconds, until.as_secs())))
+            .await?;
     }
     Ok(())
 }
 
-fn needs_new_terms(present: &RenewalTerms, lease: &LeaseWords, wanted_until: u64) -> bool {
-    let ends_soon = present.until + MIN_STEP_SECS < wanted_until;
-    let is_endless = present.until > wanted_until + ENDLESS_SECS;
+fn needs_new_terms(present: &RenewalTerms, lease: &LeaseWords, wanted_until: Timestamp) -> bool {
+    let until = Timestamp::from_secs(present.until);
+    let ends_soon = until + MIN_STEP < wanted_until;
+    let is_endless = until > wanted_until + ENDLESS;
     // An update can have raised the rate.
-    let paid_until = present.until.min(wanted_until);
+    let paid_until = until.min(wanted_until).as_secs();
     let lacks_budget =
         present.budget < RenewalTerms::at_present_rate(lease, present.period_seconds, paid_until).budget;
     ends_soon || is_endless || lacks_budget
@@ -42,6 +53,8 @@ fn needs_new_terms(present: &RenewalTerms, lease: &LeaseWords, wanted_until: u64
 
 #[cfg(test)]
 mod tests {
+    use iono_time::DAY;
+
     use super::*;
 
     #[test]
@@ -58,7 +71,11 @@ mod tests {
             (36 * DAY, dearer, true),
         ] {
             let present = RenewalTerms::at_present_rate(&lease, 3 * DAY as u32, until);
-            assert_eq!(needs_new_terms(&present, &lease_now, 36 * DAY), expected, "until {until}");
+            assert_eq!(
+                needs_new_terms(&present, &lease_now, Timestamp::from_secs(36 * DAY)),
+                expected,
+                "until {until}"
+            );
         }
     }
 }

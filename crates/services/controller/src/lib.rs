@@ -42,7 +42,7 @@ pub use self::description::{
 };
 pub use self::ending::Ended;
 pub use self::folder::Folder;
-pub use self::host_renewal::{HOST_RENEWAL_SECS, renew_host_for};
+pub use self::host_renewal::{HOST_RENEWAL_TIME, renew_host_for};
 pub use self::listing::list;
 pub use self::logs::ReplicaLine;
 pub use self::relocation::Relocation;

@@ -5,16 +5,15 @@ use std::path::Path;
 use iono_client::spending_keys::GasBalance;
 use iono_client::time::format_span;
 use iono_client::{Client, Result};
-use iono_service_rules::State as RuleState;
-use iono_service_rules::health::{self, DATA_LOST};
-use iono_time::unix_now;
+use iono_service_rules::health::DATA_LOST;
+use iono_service_rules::{State as RuleState, health};
+use iono_time::{Timestamp, unix_now};
 
 use crate::control::Control as _;
 use crate::folder::{DESCRIPTION_FILE, Folder, STATUS_FILE};
-use crate::groups;
 use crate::service_key::ServiceKey;
 use crate::status::{FundsStatus, ReplicaStatus, State, Status, explain};
-use crate::unsaved;
+use crate::{groups, unsaved};
 
 /// All services of the account's spending keys, or of the key of one wallet, also those that have ended.
 pub async fn list(client: &Client, services_folder: &Path, wallet: Option<u64>) -> Result<Vec<Status>> {
@@ -41,12 +40,13 @@ impl ServiceKey {
     pub async fn status_on_chain(&self) -> Result<Status> {
         let chain = self.client.chain();
         let (_, now) = chain.head().await?;
+let block_time = Timestamp::from_secs(now);
         let name = &self.name;
         let key = self.key.info().await?;
         let mut orders = self.open_orders(groups::replicas(&self.name)).await?;
-        orders.retain(|order| order.is_live(now));
+        orders.retain(|order| order.is_live(block_time));
         let replicas: Vec<ReplicaStatus> =
-            orders.iter().map(|order| ReplicaStatus::on_chain(order, now)).collect();
+            orders.iter().map(|order| ReplicaStatus::on_chain(order, block_time)).collect();
 
         let claim = self.claim().await?;
         let known = match key.signer {
@@ -112,15 +112,17 @@ impl Folder {
         let acknowledged = description.as_ref().and_then(|description| description.acknowledged_loss);
         let last = self.last_status().filter(|last| last.wallet == status.wallet);
         let since = match &last {
-            Some(last) => Some(health::unattended_since(&name, &last.findings, last.written_at)),
+            Some(last) => {
+                Some(health::unattended_since(&name, &last.findings, Timestamp::from_secs(last.written_at)))
+            }
             None => self.described_at(),
         };
         let of_state = health::about(&name).name_of(&status.state.to_string());
         for finding in status.findings.iter_mut().filter(|finding| finding.name == of_state) {
-            finding.since = since;
+            finding.since = since.map(Timestamp::as_secs);
         }
         let loss = last.as_ref().and_then(|last| last.finding(DATA_LOST));
-        if let Some(loss) = loss.filter(|loss| loss.since > acknowledged) {
+        if let Some(loss) = loss.filter(|loss| loss.since.map(Timestamp::from_secs) > acknowledged) {
             status.add(loss.clone());
         }
         if description.is_some_and(|description| description.snapshots.is_some()) {
@@ -128,10 +130,10 @@ impl Folder {
         }
     }
 
-    /// When the description was written, in unix seconds. A service whose controller has never run is down since then.
-    pub(crate) fn described_at(&self) -> Option<u64> {
+    /// When the description was written. A service whose controller has never run is down since then.
+    pub(crate) fn described_at(&self) -> Option<Timestamp> {
         let modified = self.path().join(DESCRIPTION_FILE).metadata().ok()?.modified().ok()?;
-        Some(unix_now().saturating_sub(modified.elapsed().ok()?.as_secs()))
+        Some(Timestamp::now() - modified.elapsed().ok()?)
     }
 
     fn last_status(&self) -> Option<Status> {

@@ -76,8 +76,8 @@ impl ServiceKey {
     async fn open_new_logs(&self, query: &LogQuery, opened: &mut BTreeSet<u64>) -> Result<Vec<Lines>> {
         let mut logs = Vec::new();
         for order in self.open_orders(groups::replicas(&self.name)).await? {
-            if matches!(order.stage, Stage::Running(_)) && opened.insert(order.id) {
-                logs.push(self.log_of(order.id, query.clone()));
+            if matches!(order.stage, Stage::Running(_)) && opened.insert(order.id.0) {
+                logs.push(self.log_of(order.id.0, query.clone()));
             }
         }
         Ok(logs)

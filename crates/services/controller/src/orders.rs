@@ -8,12 +8,13 @@ use iono_bindings::IOrderBook::orderWordsCall;
 use iono_bindings::{LeaseWords, OrderWords};
 use iono_client::Result;
 use iono_client::chain::Chain;
-use iono_primitives::{LeaseState, OrderState};
+use iono_primitives::{LeaseId, LeaseState, OrderState, ProviderId};
+use iono_time::Timestamp;
 
 /// An order of a service, which has the same number as its lease.
 #[derive(Debug, Clone)]
 pub(crate) struct Order {
-    pub(crate) id: u64,
+    pub(crate) id: LeaseId,
     pub(crate) stage: Stage,
 }
 
@@ -35,9 +36,11 @@ pub(crate) enum Stage {
 }
 
 impl Order {
-    pub(crate) fn provider(&self) -> Option<u32> {
+    pub(crate) fn provider(&self) -> Option<ProviderId> {
         match &self.stage {
-            Stage::Pending(words) | Stage::Running(words) | Stage::Closed(words) => Some(words.provider),
+            Stage::Pending(words) | Stage::Running(words) | Stage::Closed(words) => {
+                Some(ProviderId(words.provider))
+            }
             Stage::Open | Stage::Void | Stage::Cancelled => None,
         }
     }
@@ -48,9 +51,9 @@ impl Order {
     }
 
     /// Whether the order serves or may come to serve, at this time of the chain.
-    pub(crate) fn is_live(&self, now: u64) -> bool {
+    pub(crate) fn is_live(&self, now: Timestamp) -> bool {
         match &self.stage {
-            Stage::Running(words) => words.end > now,
+            Stage::Running(words) => Timestamp::from_secs(words.end) > now,
             _ => self.is_open(),
         }
     }
@@ -77,7 +80,7 @@ pub(crate) async fn read(chain: &Chain, wallet: u64, ids: &[u64]) -> Result<Vec<
             stages.insert(*id, stage_of_order(&words));
         }
     }
-    Ok(stages.into_iter().map(|(id, stage)| Order { id, stage }).collect())
+    Ok(stages.into_iter().map(|(id, stage)| Order { id: LeaseId(id), stage }).collect())
 }
 
 fn stage_of_lease(state: LeaseState, words: LeaseWords) -> Stage {

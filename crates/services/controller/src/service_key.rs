@@ -98,7 +98,7 @@ impl ServiceKey {
 
     /// The newest open lease in which the service's controller runs.
     pub async fn host_lease(&self) -> Result<Option<u64>> {
-        Ok(self.open_orders(groups::host(&self.name)).await?.pop().map(|order| order.id))
+        Ok(self.open_orders(groups::host(&self.name)).await?.pop().map(|order| order.id.0))
     }
 
     /// Whether the service is funded or runs, and has not ended.
@@ -129,7 +129,7 @@ impl ServiceKey {
                 Orders::OfGroup(group) => self.open_orders(group).await?,
                 Orders::HostsBut(kept) => {
                     let hosts = self.open_orders(groups::host(&self.name)).await?;
-                    hosts.into_iter().filter(|order| order.id != kept).collect()
+                    hosts.into_iter().filter(|order| order.id.0 != kept).collect()
                 }
                 Orders::OfKey => {
                     orders::read(self.client.chain(), self.wallet, &self.key.open_orders().await?).await?
@@ -138,8 +138,8 @@ impl ServiceKey {
             let Some(first) = open.first() else { return Ok(ended.into_iter().collect()) };
             let mut failure = Error::new(ErrorKind::Timeout, format!("order {} is still open", first.id));
             for order in &open {
-                ended.insert(order.id);
-                match self.client.order(order.id).end().await {
+                ended.insert(order.id.0);
+                match self.client.order(order.id.0).end().await {
                     Ok(_) => {}
                     Err(error) if error.key_refusal().is_some() => return Err(error),
                     // The controller was faster.

@@ -7,9 +7,9 @@ use iono_client::Result;
 use iono_client::spending_keys::{GasBalance, GasTokens, KeyState};
 use iono_client::token::Token;
 use iono_health::{Finding, Kind, Severity};
-use iono_service_rules::health::{self, NOTHING_SERVES, Outage, WARNINGS};
-use iono_service_rules::{ReplicaState, State as RuleState};
-use iono_time::{MINUTE, unix_now};
+use iono_service_rules::health::{NOTHING_SERVES, Outage, WARNINGS};
+use iono_service_rules::{ReplicaState, State as RuleState, health};
+use iono_time::{MINUTE, Timestamp, unix_now};
 use schemars::JsonSchema;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -338,13 +338,13 @@ impl ReplicaStatus {
     }
 
     /// What the chain says of a replica.
-    pub(crate) fn on_chain(order: &Order, now: u64) -> Self {
-        let mut status = Self { lease: order.id, state: UNKNOWN_STATE.to_owned(), ..Self::default() };
-        status.provider = order.provider();
+    pub(crate) fn on_chain(order: &Order, now: Timestamp) -> Self {
+        let mut status = Self { lease: order.id.0, state: UNKNOWN_STATE.to_owned(), ..Self::default() };
+        status.provider = order.provider().map(|id| id.0);
         if let Stage::Running(words) = &order.stage {
             status.ends_at = Some(words.end);
             // Otherwise an idle controller would write its status each second.
-            status.seconds_left = Some(words.end.saturating_sub(now) / MINUTE * MINUTE);
+            status.seconds_left = Some(words.end.saturating_sub(now.as_secs()) / MINUTE * MINUTE);
             status.rate_per_hour = Some(words.rate().hourly());
         }
         status

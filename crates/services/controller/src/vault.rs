@@ -2,16 +2,18 @@
 //! opens all of it. Its name follows from the service's, so the owner's key alone finds it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use iono_client::lease::awaits_restore;
 use iono_client::{Amount, Client, Error, ErrorKind, Lease, Result};
+use iono_primitives::LeaseId;
 use iono_service_rules::health::Losses;
 use iono_service_rules::volume_handover::{Roles, Volumes, is_known_to_vault, lease_with_data};
 use iono_snapshots::{Method, Series, Snapshot, declared_volumes, take};
 use iono_storage::{Access, InitOptions, Vault, Writer};
-use iono_time::{DAY, HOUR, unix_now};
+use iono_time::{Timestamp, days};
 use serde::{Deserialize, Serialize};
 
 use crate::description::{Description, Snapshots};
@@ -26,8 +28,8 @@ const ROLES_FILE: &str = "roles.json";
 pub(crate) struct StoredRoles {
     #[serde(flatten)]
     pub(crate) roles: Roles,
-    /// When the roles were stored, in unix seconds.
-    pub(crate) written_at: u64,
+    /// When the roles were stored.
+    pub(crate) written_at: Timestamp,
     /// The writes that handovers have had to give up.
     #[serde(flatten)]
     pub(crate) losses: Losses,
@@ -45,7 +47,7 @@ impl StoredRoles {
     }
 
     pub(crate) async fn write(series: &Series, roles: Roles, losses: Losses) -> Result<Self> {
-        let stored = Self { roles, written_at: unix_now(), losses };
+        let stored = Self { roles, written_at: Timestamp::now(), losses };
         series.write_document(ROLES_FILE, &stored).await?;
         Ok(stored)
     }
@@ -103,17 +105,18 @@ pub async fn fit_daily_limit(description: &Description, access: &Access) -> Resu
     let volumes = declared_volumes(&description.workload.manifest.lease.services)?;
     let volume_bytes = volumes.iter().map(|volume| volume.bytes).sum();
     let vault = Vault::open(access).await?;
-    let undo_secs = u64::from(vault.undo_status().await?.days) * DAY;
-    vault.fit_daily_limit_to(max_billed_bytes(volume_bytes, snapshots, undo_secs)).await
+    let undo_time = days(vault.undo_status().await?.days.into());
+    vault.fit_daily_limit_to(max_billed_bytes(volume_bytes, snapshots, undo_time)).await
 }
 
 /// The most bytes that the vault is billed for. Each snapshot is a full copy, and a pruned one is billed for the
 /// vault's undo time.
-fn max_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_secs: u64) -> u64 {
+fn max_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_time: Duration) -> u64 {
     // A new snapshot is stored before the oldest one is pruned.
     let stored = u64::from(snapshots.keep.get()) + 1;
     // A dishonest indexer can take the limit each day, so it does not follow an interval of minutes.
-    let pruned = undo_secs.div_ceil(snapshots.every_secs.max(HOUR));
+    let interval = snapshots.interval.max(Duration::from_hours(1));
+    let pruned = undo_time.as_secs().div_ceil(interval.as_secs());
     volume_bytes.saturating_mul(stored + pruned)
 }
 
@@ -180,7 +183,7 @@ pub async fn primary(service: &ServiceKey, access: &Access) -> Result<Option<Pri
     };
     let found = find_lease_with_data(service, &series).await;
     series.vault().close().await;
-    let Some((lease, is_known)) = found? else { return Ok(None) };
+    let Some((LeaseId(lease), is_known)) = found? else { return Ok(None) };
     let is_open = service.status_on_chain().await?.replicas.iter().any(|replica| replica.lease == lease);
     Ok(Some(Primary { is_open, lease, is_known, series }))
 }
@@ -198,21 +201,21 @@ pub async fn require_owners_key(service: &ServiceKey, access: &Access) -> Result
 }
 
 /// The lease, and whether the vault knows it.
-async fn find_lease_with_data(service: &ServiceKey, series: &Series) -> Result<Option<(u64, bool)>> {
+async fn find_lease_with_data(service: &ServiceKey, series: &Series) -> Result<Option<(LeaseId, bool)>> {
     let recorded = StoredRoles::read_if_there(series).await?.map(|stored| stored.roles);
     let leases = running_leases(service).await?;
     // No provider has to be asked in the usual case.
     if let Some(primary) = recorded.and_then(|roles| roles.primary).filter(|id| leases.contains(id)) {
         return Ok(Some((primary, true)));
     }
-    let saved = series.latest().await?.map(|latest| latest.lease);
-    let ask = async |id: u64| (id, volumes_of(&service.client.lease(id)).await);
+    let saved = series.latest().await?.map(|latest| LeaseId(latest.lease));
+    let ask = async |id: LeaseId| (id, volumes_of(&service.client.lease(id.0)).await);
     let questions: Vec<_> = leases.into_iter().map(ask).collect();
     let found = lease_with_data(recorded, &join_all(questions).await, saved);
     Ok(found.map(|lease| (lease, is_known_to_vault(lease, recorded, saved))))
 }
 
-async fn running_leases(service: &ServiceKey) -> Result<Vec<u64>> {
+async fn running_leases(service: &ServiceKey) -> Result<Vec<LeaseId>> {
     let orders = service.open_orders(groups::replicas(&service.name)).await?;
     let running = orders.iter().filter(|order| matches!(order.stage, Stage::Running(_)));
     Ok(running.map(|order| order.id).collect())
@@ -239,7 +242,7 @@ async fn volumes_of(lease: &Lease) -> Volumes {
 mod tests {
     use std::num::NonZeroU32;
 
-    use iono_time::{MINUTE, WEEK};
+    use iono_time::{DAY, HOUR, MINUTE, WEEK};
 
     use super::*;
 
@@ -248,10 +251,16 @@ mod tests {
         for (every_secs, keep, undo_secs, copies) in
             [(6 * HOUR, 7, WEEK, 36), (DAY, 1, 30 * DAY, 32), (30 * DAY, 2, WEEK, 4), (MINUTE, 1, WEEK, 170)]
         {
+            let undo_time = Duration::from_secs(undo_secs);
             let keep = NonZeroU32::new(keep).unwrap();
-            let snapshots = Snapshots { every_secs, keep, hook: None, credential: String::new() };
-            assert_eq!(max_billed_bytes(100, &snapshots, undo_secs), copies * 100, "every {every_secs} s");
-            assert_eq!(max_billed_bytes(u64::MAX, &snapshots, undo_secs), u64::MAX);
+            let snapshots = Snapshots {
+                interval: Duration::from_secs(every_secs),
+                keep,
+                hook: None,
+                credential: String::new(),
+            };
+            assert_eq!(max_billed_bytes(100, &snapshots, undo_time), copies * 100, "every {every_secs} s");
+            assert_eq!(max_billed_bytes(u64::MAX, &snapshots, undo_time), u64::MAX);
         }
     }
 }

@@ -3,6 +3,8 @@
 #[cfg(test)]
 pub(crate) mod tests;
 
+use std::time::Duration;
+
 use alloy::primitives::keccak256;
 use iono_client::images::is_own;
 use iono_client::manifest::PreparedManifest;
@@ -104,9 +106,9 @@ impl Workload {
     }
 
     /// The longest time that the manifest gives one of its services to become ready.
-    pub(crate) fn ready_within_secs(&self) -> u64 {
+    pub(crate) fn ready_within(&self) -> Duration {
         let checks = self.manifest.lease.services.iter().filter_map(|service| service.ready.as_ref());
-        checks.map(|ready| u64::from(ready.within)).max().unwrap_or(0)
+        checks.map(|ready| Duration::from_secs(ready.within.into())).max().unwrap_or_default()
     }
 }
 

@@ -13,24 +13,25 @@ use iono_client::spending_keys::{GasBalance, GasMoney};
 use iono_client::{Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_controller::folder::{IMAGES_FOLDER, SIGNER_FILE};
 use iono_controller::{
-    Description, HOST_RENEWAL_SECS, ServiceKey, SignerSecret, Signers, groups, renew_host_for,
+    Description, HOST_RENEWAL_TIME, ServiceKey, SignerSecret, Signers, groups, renew_host_for,
 };
+use iono_primitives::LeaseId;
 use iono_tasks::Backoff;
-use iono_time::DAY;
+use iono_time::days;
 
-use crate::host::{self, Host};
+use crate::host::Host;
 use crate::owned::OwnedHost;
 use crate::plan::Plan;
 use crate::report::{domain_advice, public_url};
 use crate::survey::RunningHost;
-use crate::{Progress, budget, order};
+use crate::{Progress, budget, host, order};
 
 /// The retries while a command waits for a new host's controller. A controller needs some seconds for its first status,
 /// and longer on a busy machine.
 const START_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(180);
 /// For how long a host with a published image renews. The controller in a published image may be of a release that does
 /// not move the last time of its host's renewal on.
-const PUBLISHED_IMAGE_RENEWAL_SECS: u64 = 365 * DAY;
+const PUBLISHED_IMAGE_RENEWAL_TIME: Duration = days(365);
 
 /// The owner's side of a service whose spending key exists and has its deposit.
 pub struct Owner<'a> {
@@ -161,8 +162,8 @@ impl Plan {
 
     async fn mark_as_renewing(&self, host: &Host, period_seconds: u32) -> Result<()> {
         let is_packed = self.wanted.program.packed_release.is_some();
-        let span_secs = if is_packed { HOST_RENEWAL_SECS } else { PUBLISHED_IMAGE_RENEWAL_SECS };
-        renew_host_for(&self.client, host.lease.id(), period_seconds, span_secs).await
+        let span = if is_packed { HOST_RENEWAL_TIME } else { PUBLISHED_IMAGE_RENEWAL_TIME };
+        renew_host_for(&self.client, LeaseId(host.lease.id()), period_seconds, span).await
     }
 
     /// Updates the host's lease to a new manifest. The signer sends this, so that the new price counts against the

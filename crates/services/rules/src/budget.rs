@@ -8,6 +8,7 @@
 //! first, then the extensions of the others, then orders. What is spent beyond the base leaves it enough for a day.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use iono_time::HOUR;
 
@@ -19,7 +20,7 @@ use crate::settings::Settings;
 use crate::state::State;
 
 /// Longest time for which an amount counts against a spending key's daily limit.
-pub(crate) const COUNTED_SECS: u64 = 25 * HOUR;
+pub(crate) const LIMIT_WINDOW: Duration = Duration::from_hours(25);
 /// A lease is extended by its duration when less than this part of it is left.
 const EARLY_PART: u64 = 2;
 /// If money is short or the replica does not serve, the lease gets this part of its duration when less than that is
@@ -57,27 +58,27 @@ impl<'a> Budget<'a> {
         let kept = fleet
             .members
             .iter()
-            .filter(|member| member.is_alive() && member.track.recent.empty_secs.is_none())
+            .filter(|member| member.is_alive() && member.track.recent.empty_for.is_none())
             .filter(|member| !retirement.includes(member.id()))
             .filter_map(|member| Some((member, member.lease()?)))
             .collect();
         Self { settings, funds, kept, open_count: fleet.members.len() as u64, shortages: BTreeSet::new() }
     }
 
-    /// Takes the extensions that are due. None goes beyond `key_secs_left`, since the controller could then neither
+    /// Takes the extensions that are due. None goes beyond `key_time_left`, since the controller could then neither
     /// use nor close the lease.
-    pub(crate) fn take_extensions(&mut self, key_secs_left: u64) -> Vec<Action> {
+    pub(crate) fn take_extensions(&mut self, key_time_left: Duration) -> Vec<Action> {
         let mut extensions = Vec::new();
         for position in 0..self.kept.len() {
             let (member, lease) = self.kept[position];
-            let usable_secs = key_secs_left.saturating_sub(lease.secs_left);
-            if !lease.can_extend || usable_secs == 0 {
+            let usable_time = key_time_left.saturating_sub(lease.time_left);
+            if !lease.can_extend || usable_time.is_zero() {
                 continue;
             }
-            if let Some(secs) = self.extension_secs(member, lease, position < self.base_size()) {
-                let secs = secs.min(usable_secs);
-                self.spend(cost(lease, secs));
-                extensions.push(Action::Extend { replica: member.id(), secs });
+            if let Some(due) = self.due_extension(member, lease, position < self.base_size()) {
+                let duration = due.min(usable_time);
+                self.spend(cost(lease, duration));
+                extensions.push(Action::Extend { replica: member.id(), duration });
             }
         }
         extensions
@@ -95,7 +96,7 @@ impl<'a> Budget<'a> {
         }
         // An order reserves its highest price at once. It has to leave each running lease one short extension, or a
         // replica that serves could end for the sake of one that may never start.
-        let next_extensions = total_cost(&self.kept, self.late_secs());
+        let next_extensions = total_cost(&self.kept, self.late_extension());
         let amount = self.funds.order_reserve.saturating_add(next_extensions);
         shortages.extend(self.shortage(amount, staying < self.base_size()));
         shortages
@@ -112,30 +113,31 @@ impl<'a> Budget<'a> {
             < TRANSACTIONS_PER_ORDER + LOW_TRANSACTIONS_PER_LEASE * (self.open_count + 1)
     }
 
-    fn extension_secs(&mut self, member: &Member, lease: &Lease, is_base: bool) -> Option<u64> {
-        let lease_secs = self.settings.times.lease_secs;
-        if lease.secs_left >= lease_secs / EARLY_PART {
+    /// The time by which a lease is extended now, if any.
+    fn due_extension(&mut self, member: &Member, lease: &Lease, is_base: bool) -> Option<Duration> {
+        let full_extension = self.settings.times.lease;
+        if lease.time_left >= self.early_threshold() {
             return None;
         }
         // The first lease that is due must not take what its equals will need a little later.
         let equals = if is_base { self.base() } else { &self.kept[self.base().len()..] };
-        let is_plenty = self.shortage(total_cost(equals, lease_secs), is_base).is_none();
+        let is_plenty = self.shortage(total_cost(equals, full_extension), is_base).is_none();
         if is_plenty && member.condition == Condition::Serving {
-            return Some(lease_secs);
+            return Some(full_extension);
         }
         // Money is short, or the replica does not serve and may soon be replaced. So it gets only a short extension,
         // and gets that late. A shortage is reported already now, while the owner still has time to add money.
-        if let Some(shortage) = self.shortage(cost(lease, self.late_secs()), is_base) {
+        if let Some(shortage) = self.shortage(cost(lease, self.late_extension()), is_base) {
             self.shortages.insert(shortage);
             return None;
         }
-        (lease.secs_left < self.late_secs()).then_some(self.late_secs())
+        (lease.time_left < self.late_extension()).then_some(self.late_extension())
     }
 
     /// What keeps the controller from locking this amount, if anything.
     fn shortage(&self, amount: u128, is_for_base: bool) -> Option<State> {
         let kept_limit = if is_for_base { 0 } else { self.limit_for_base() };
-        let kept_balance = if is_for_base { 0 } else { total_cost(self.base(), self.late_secs()) };
+        let kept_balance = if is_for_base { 0 } else { total_cost(self.base(), self.late_extension()) };
         if amount.saturating_add(kept_limit) > self.funds.limit_left {
             Some(State::LimitReached)
         } else if amount.saturating_add(kept_balance) > self.funds.balance {
@@ -149,8 +151,8 @@ impl<'a> Budget<'a> {
     /// day needs little, since its own earlier payments stop counting meanwhile.
     fn limit_for_base(&self) -> u128 {
         let needs = self.base().iter().map(|(_, lease)| {
-            let paid_secs = lease.age_secs.saturating_add(lease.secs_left);
-            cost(lease, COUNTED_SECS.saturating_sub(paid_secs).saturating_add(self.settings.times.lease_secs))
+            let paid_time = lease.age.saturating_add(lease.time_left);
+            cost(lease, LIMIT_WINDOW.saturating_sub(paid_time).saturating_add(self.settings.times.lease))
         });
         needs.fold(0, u128::saturating_add)
     }
@@ -168,16 +170,27 @@ impl<'a> Budget<'a> {
         &self.kept[..self.base_size().min(self.kept.len())]
     }
 
-    fn late_secs(&self) -> u64 {
-        self.settings.times.lease_secs.div_ceil(LATE_PART)
+    /// The paid time below which a lease is due for an extension, rounded down to the chain's whole seconds.
+    fn early_threshold(&self) -> Duration {
+        Duration::from_secs(self.settings.times.lease.as_secs() / EARLY_PART)
+    }
+
+    /// The short extension, rounded up to the chain's whole seconds.
+    fn late_extension(&self) -> Duration {
+        Duration::from_secs(self.settings.times.lease.as_secs().div_ceil(LATE_PART))
     }
 }
 
-/// Most that an extension locks.
-fn cost(lease: &Lease, secs: u64) -> u128 {
-    lease.hourly_cost.saturating_mul(secs.into()).div_ceil(HOUR.into())
+/// The rent for a time at an hourly price, rounded up.
+pub(crate) fn rent(hourly_price: u128, time: Duration) -> u128 {
+    hourly_price.saturating_mul(time.as_secs().into()).div_ceil(HOUR.into())
 }
 
-fn total_cost(leases: &[(&Member, &Lease)], secs: u64) -> u128 {
-    leases.iter().map(|(_, lease)| cost(lease, secs)).fold(0, u128::saturating_add)
+/// Most that an extension locks.
+fn cost(lease: &Lease, time: Duration) -> u128 {
+    rent(lease.hourly_cost, time)
+}
+
+fn total_cost(leases: &[(&Member, &Lease)], time: Duration) -> u128 {
+    leases.iter().map(|(_, lease)| cost(lease, time)).fold(0, u128::saturating_add)
 }

@@ -9,6 +9,7 @@
 //! is superseded, and only passes requests on.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use crate::budget::Budget;
 use crate::decision::{Action, CloseReason, Decision, ReplicaState, ReplicaStatus};
@@ -16,11 +17,11 @@ use crate::fleet::{Fleet, Member};
 use crate::in_place::UpdatePlan;
 use crate::memory::{Memory, Tick};
 use crate::observation::{ChainView, Claim, KeyState, LastOrder, Observation, Replica};
-use crate::order::{self, Need};
-use crate::report;
+use crate::order::Need;
 use crate::retire::Retirement;
 use crate::settings::Settings;
 use crate::state::State;
+use crate::{order, report};
 
 /// A decision, with what the controller has to remember of it.
 struct Plan {
@@ -35,16 +36,16 @@ struct Plan {
 pub fn decide(settings: &Settings, observation: &Observation, memory: &mut Memory) -> Decision {
     let tick = memory.begin(settings, observation);
     let Some(view) = &observation.chain else {
-        memory.scaler.update(settings, observation.peak_requests, tick.watched_secs, 0);
+        memory.scaler.update(settings, observation.peak_requests, tick.watched, Duration::ZERO);
         return wait_for_chain(memory);
     };
-    let key_secs_left = match (view.claim, view.key) {
+    let key_time_left = match (view.claim, view.key) {
         (Claim::Ended, _) => return end(view, memory),
         // A superseded controller would go on as a gateway, which it cannot do without its key.
         (_, KeyState::Revoked) => return stand_by(State::KeyRevoked, view, memory),
         (Claim::Other, _) => return stand_by(State::Superseded, view, memory),
         (Claim::Ours, KeyState::Expired) => return stand_by(State::KeyExpired, view, memory),
-        (Claim::Ours, KeyState::Valid { secs_left }) => secs_left,
+        (Claim::Ours, KeyState::Valid { time_left }) => time_left,
     };
     if view.funds.transactions_left == 0 {
         return stand_by(State::OutOfEther, view, memory);
@@ -52,9 +53,9 @@ pub fn decide(settings: &Settings, observation: &Observation, memory: &mut Memor
 
     memory.learn(settings, view, observation.reaches_providers, tick);
     // Visitors stay away from a service that cannot answer them. A low load in that time must not shrink the service.
-    let serving_secs = if is_awaited(&view.replicas, memory) { 0 } else { tick.watched_secs };
-    memory.scaler.update(settings, observation.peak_requests, tick.watched_secs, serving_secs);
-    let plan = plan(settings, view, observation.last_order, key_secs_left, memory);
+    let serving_time = if is_awaited(&view.replicas, memory) { Duration::ZERO } else { tick.watched };
+    memory.scaler.update(settings, observation.peak_requests, tick.watched, serving_time);
+    let plan = plan(settings, view, observation.last_order, key_time_left, memory);
     remember(&plan, tick, memory);
     plan.decision
 }
@@ -69,7 +70,7 @@ fn plan(
     settings: &Settings,
     view: &ChainView,
     last_order: LastOrder,
-    key_secs_left: u64,
+    key_time_left: Duration,
     memory: &Memory,
 ) -> Plan {
     let fleet = Fleet::new(settings, &view.replicas, memory);
@@ -84,9 +85,9 @@ fn plan(
         retirement.closing.iter().map(|&(replica, reason)| Action::Close { replica, reason }).collect();
 
     let mut budget = Budget::new(settings, view.funds, &fleet, &retirement);
-    actions.extend(budget.take_extensions(key_secs_left));
+    actions.extend(budget.take_extensions(key_time_left));
 
-    let mut states = report::troubles(settings, &fleet, memory, key_secs_left);
+    let mut states = report::troubles(settings, &fleet, memory, key_time_left);
     states.extend(&budget.shortages);
     let updates = UpdatePlan::new(settings, &fleet, budget.has_gas_for_update());
     actions.extend(updates.actions);
@@ -127,17 +128,17 @@ fn plan(
 fn remember(plan: &Plan, tick: Tick, memory: &mut Memory) {
     for (id, track) in &mut memory.tracks {
         let is_draining = plan.retirement.draining.contains(id);
-        track.recent.draining_secs = is_draining.then(|| track.recent.draining_secs.unwrap_or(0));
+        track.recent.draining_for = is_draining.then(|| track.recent.draining_for.unwrap_or_default());
         track.recent.closing = plan.retirement.reason_to_close(*id);
         track.recent.is_held = plan.decision.held.contains(id);
     }
-    memory.pace.note_completeness(plan.is_complete, tick.watched_secs);
+    memory.pace.note_completeness(plan.is_complete, tick.watched);
     // This counts for how long two replicas have shared a provider. An attempt to move one of them starts the count
     // again, so an attempt that fails is not repeated at once.
     if plan.is_crowded && !plan.is_spreading {
-        memory.shared_secs += tick.watched_secs;
+        memory.shared_for += tick.watched;
     } else {
-        memory.shared_secs = 0;
+        memory.shared_for = Duration::ZERO;
     }
 }
 
@@ -147,7 +148,7 @@ fn wait_for_chain(memory: &Memory) -> Decision {
     let draining = memory
         .tracks
         .iter()
-        .filter(|(_, track)| track.recent.draining_secs.is_some() || track.recent.closing.is_some())
+        .filter(|(_, track)| track.recent.draining_for.is_some() || track.recent.closing.is_some())
         .map(|(id, _)| *id)
         .collect();
     let held = memory.tracks.iter().filter(|(_, track)| track.recent.is_held).map(|(id, _)| *id).collect();

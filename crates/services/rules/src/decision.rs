@@ -1,8 +1,11 @@
 //! What a controller has to do, and what it reports.
 
+use std::time::Duration;
+
+use iono_primitives::LeaseId;
 use serde::{Deserialize, Serialize};
 
-use crate::observation::{Problem, ReplicaId};
+use crate::observation::Problem;
 use crate::placement::Placement;
 use crate::settings::Version;
 use crate::state::State;
@@ -14,9 +17,9 @@ pub struct Decision {
     /// are repeated in each decision until they show, so the controller skips one that it is still sending.
     pub actions: Vec<Action>,
     /// The replicas that get no new requests. The gateway may use every other one that answers its probes.
-    pub draining: Vec<ReplicaId>,
+    pub draining: Vec<LeaseId>,
     /// The replicas whose containers are being replaced. They get no new requests either, and will again.
-    pub held: Vec<ReplicaId>,
+    pub held: Vec<LeaseId>,
     /// What `iono service status` shows.
     pub status: Status,
 }
@@ -27,30 +30,30 @@ pub enum Action {
     /// Close a lease. An open order is cancelled, or resolved if its bidding is over.
     Close {
         /// The order or lease to close.
-        replica: ReplicaId,
+        replica: LeaseId,
         /// Why the replica is closed.
         reason: CloseReason,
     },
     /// Extend a lease.
     Extend {
         /// The lease to extend.
-        replica: ReplicaId,
-        /// Seconds to add.
-        secs: u64,
+        replica: LeaseId,
+        /// The paid time to add.
+        duration: Duration,
     },
     /// Agree on the chain that a lease runs another version. Its provider does not get the manifest yet.
     Update {
         /// The lease to update.
-        replica: ReplicaId,
+        replica: LeaseId,
         /// The version that the lease will run.
         version: Version,
     },
     /// Give a provider the manifest that the chain names, so that it replaces the containers that differ.
     SendManifest {
         /// The lease whose provider gets the manifest.
-        replica: ReplicaId,
+        replica: LeaseId,
     },
-    /// Order one replica for [`Times::lease_secs`](crate::Times::lease_secs).
+    /// Order one replica for [`Times::lease`](crate::Times::lease).
     Order {
         /// The version that the new replica runs.
         version: Version,
@@ -131,7 +134,7 @@ pub enum Trial {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaStatus {
     /// The number of the replica's order or lease.
-    pub id: ReplicaId,
+    pub id: LeaseId,
     /// What the replica is doing.
     pub state: ReplicaState,
 }

@@ -10,9 +10,11 @@
 
 use std::collections::BTreeSet;
 
+use iono_primitives::{LeaseId, ProviderId};
+
 use crate::decision::{CloseReason, Trial};
 use crate::memory::{Connectivity, Memory, Track};
-use crate::observation::{Health, Lease, Phase, ProviderId, Replica, ReplicaId};
+use crate::observation::{Health, Lease, Phase, Replica};
 use crate::settings::{Settings, Version};
 
 /// How a replica is doing, the most useful first.
@@ -210,12 +212,12 @@ impl<'a> Member<'a> {
 
     /// Orders replicas by how much the service needs them. Of equal ones the newest goes first, unless one drains
     /// already.
-    fn rank(&self) -> (Condition, Option<Flaw>, bool, bool, ReplicaId) {
-        let is_draining = self.track.recent.draining_secs.is_some();
+    fn rank(&self) -> (Condition, Option<Flaw>, bool, bool, LeaseId) {
+        let is_draining = self.track.recent.draining_for.is_some();
         (self.condition, self.flaw, self.is_crowded, is_draining, self.replica.id)
     }
 
-    pub(crate) fn id(&self) -> ReplicaId {
+    pub(crate) fn id(&self) -> LeaseId {
         self.replica.id
     }
 

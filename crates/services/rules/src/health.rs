@@ -7,11 +7,13 @@ mod losses;
 mod outages;
 
 use iono_health::{About, Finding, Kind, Severity, capitalised};
+use iono_time::Timestamp;
+
+use crate::decision::Status;
+use crate::state::State;
 
 pub use self::losses::Losses;
 pub use self::outages::{Outage, Outages};
-use crate::decision::Status;
-use crate::state::State;
 
 /// The matter of the finding that no replica answers visitors.
 pub const NOTHING_SERVES: &str = "nothing_serves";
@@ -129,8 +131,9 @@ pub fn no_controller(service: &str, text: impl Into<String>, remedy: impl Into<S
 /// Since when a service has not served whose controller has stopped. It had these findings at `written_at`, when it last
 /// wrote its status, and its gateway has stopped with it.
 #[must_use]
-pub fn unattended_since(service: &str, last_findings: &[Finding], written_at: u64) -> u64 {
-    find(last_findings, service, NOTHING_SERVES).and_then(|finding| finding.since).unwrap_or(written_at)
+pub fn unattended_since(service: &str, last_findings: &[Finding], written_at: Timestamp) -> Timestamp {
+    let since = find(last_findings, service, NOTHING_SERVES).and_then(|finding| finding.since);
+    since.map_or(written_at, Timestamp::from_secs)
 }
 
 /// Any other finding of a service.

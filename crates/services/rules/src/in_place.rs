@@ -4,9 +4,11 @@
 //! provider. The gateway then holds new requests back, and [`Action::SendManifest`] follows when the running ones have
 //! finished. The way back from a version that fails is an update like any other.
 
+use iono_primitives::LeaseId;
+
 use crate::decision::Action;
 use crate::fleet::{Fleet, Member};
-use crate::observation::{ReplicaId, Rollout};
+use crate::observation::Rollout;
 use crate::settings::Settings;
 
 /// What the updates in place need now.
@@ -14,7 +16,7 @@ use crate::settings::Settings;
 pub(crate) struct UpdatePlan {
     pub(crate) actions: Vec<Action>,
     /// The replicas whose new requests wait.
-    pub(crate) held: Vec<ReplicaId>,
+    pub(crate) held: Vec<LeaseId>,
     /// Whether an update does not begin, because the ether might not pay for its way back.
     pub(crate) lacks_ether: bool,
 }

@@ -37,7 +37,7 @@ pub use self::limit::{LimitNeeds, ReplicaCosts};
 pub use self::memory::Memory;
 pub use self::observation::{
     ChainView, Claim, EndCause, Ended, Funds, Health, KeyState, LastOrder, Lease, Observation, Phase,
-    Problem, ProviderId, Replica, ReplicaId, Rollout,
+    Problem, Replica, Rollout,
 };
 pub use self::placement::{Bidders, Eligibility, Placement, Provider};
 pub use self::settings::{Settings, Times, Version};

@@ -3,9 +3,9 @@
 //! An order counts with its highest price until it is matched, on top of what the running replicas have locked. So a
 //! limit can pay for the first orders, and for none after them.
 
-use iono_time::HOUR;
+use std::time::Duration;
 
-use crate::budget::{COUNTED_SECS, LATE_PART};
+use crate::budget::{LATE_PART, LIMIT_WINDOW, rent};
 
 /// A provider spreads its gas over the first duration, and lowers its rate over the next two. In all, that comes to
 /// less than this many times the gas.
@@ -36,18 +36,18 @@ pub struct LimitNeeds {
 impl LimitNeeds {
     /// The needs of a service with this least number of replicas, whose leases have this duration.
     #[must_use]
-    pub fn of(costs: ReplicaCosts, min_replicas: u32, lease_secs: u64) -> Self {
-        let rent = |secs: u64| costs.hourly_rent.saturating_mul(secs.into()).div_ceil(HOUR.into());
+    pub fn of(costs: ReplicaCosts, min_replicas: u32, lease_time: Duration) -> Self {
         let with_replacement = |of_one_replica: u128| {
             let of_all =
                 of_one_replica.saturating_add(costs.match_fee).saturating_mul(min_replicas.max(1).into());
             of_all.saturating_add(costs.order_reserve)
         };
-        let first_lease = rent(lease_secs).saturating_add(costs.provider_gas);
+        let first_lease = rent(costs.hourly_rent, lease_time).saturating_add(costs.provider_gas);
         // An order has to leave each running lease its next extension.
         let next_extension = first_lease.div_ceil(LATE_PART.into());
         let gas_in_a_day = costs.provider_gas.saturating_mul(GAS_MULTIPLE_IN_A_DAY);
-        let whole_day = rent(COUNTED_SECS.saturating_add(lease_secs)).saturating_add(gas_in_a_day);
+        let whole_day =
+            rent(costs.hourly_rent, LIMIT_WINDOW.saturating_add(lease_time)).saturating_add(gas_in_a_day);
         Self {
             at_start: with_replacement(first_lease.saturating_add(next_extension)),
             at_any_time: with_replacement(whole_day.saturating_add(next_extension)),

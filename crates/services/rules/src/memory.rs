@@ -18,24 +18,25 @@ mod trials;
 mod update;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use iono_primitives::{LeaseId, ProviderId};
 use serde::{Deserialize, Serialize};
 
 use self::clock::Clock;
-pub(crate) use self::clock::Tick;
-pub(crate) use self::connectivity::Connectivity;
 use self::pace::Pace;
 use self::scaler::Scaler;
-pub(crate) use self::strikes::REMEMBERED_SECS;
 use self::strikes::{Offence, Strikes};
-pub(crate) use self::track::Track;
 use self::track::{Change, Recent};
 use self::trials::Trials;
 use crate::decision::Trial;
-use crate::observation::{
-    ChainView, EndCause, Ended, LastOrder, Observation, Problem, ProviderId, Replica, ReplicaId,
-};
+use crate::observation::{ChainView, EndCause, Ended, LastOrder, Observation, Problem, Replica};
 use crate::settings::{Settings, Version};
+
+pub(crate) use self::clock::Tick;
+pub(crate) use self::connectivity::Connectivity;
+pub(crate) use self::strikes::STRIKE_LIFETIME;
+pub(crate) use self::track::Track;
 
 /// What a controller remembers between two decisions.
 ///
@@ -50,16 +51,17 @@ pub struct Memory {
     /// The [`Settings::attempt`] of the last decision.
     attempt: u64,
     /// The highest number of an order that was seen; `None` before the first view of the chain.
-    newest_id: Option<ReplicaId>,
-    pub(crate) tracks: BTreeMap<ReplicaId, Track>,
+    newest_id: Option<LeaseId>,
+    pub(crate) tracks: BTreeMap<LeaseId, Track>,
     pub(crate) trials: Trials,
     pub(crate) scaler: Scaler,
     pub(crate) pace: Pace,
     pub(crate) strikes: Strikes,
     /// Whether a replica has failed since the last time that any one served.
     pub(crate) has_outage: bool,
-    /// Seconds for which two replicas have shared a provider, since the last order that was to part them.
-    pub(crate) shared_secs: u64,
+    /// Time for which two replicas have shared a provider, since the last order that was to part them.
+    #[serde(rename = "shared_secs", with = "iono_time::seconds")]
+    pub(crate) shared_for: Duration,
 }
 
 /// A replica that has failed or has ended against the controller's will.
@@ -73,7 +75,7 @@ struct Failure {
 
 impl Memory {
     /// Notes that the controller does not carry out a decided close. The next decision judges that replica anew.
-    pub fn call_off_close(&mut self, id: ReplicaId) {
+    pub fn call_off_close(&mut self, id: LeaseId) {
         if let Some(track) = self.tracks.get_mut(&id) {
             track.recent.closing = None;
         }
@@ -87,7 +89,7 @@ impl Memory {
 
     /// Notes which replicas wait for the volumes of a primary that serves. If one of them fails, its version is not to
     /// blame, and nothing is lost by waiting before the next order.
-    pub fn note_awaited_handovers(&mut self, waiting: &[ReplicaId]) {
+    pub fn note_awaited_handovers(&mut self, waiting: &[LeaseId]) {
         for (id, track) in &mut self.tracks {
             track.recent.awaits_handover = waiting.contains(id);
         }
@@ -99,8 +101,8 @@ impl Memory {
         if tick.is_interrupted {
             self.forget_recent();
         }
-        self.pace.pass(tick.passed_secs);
-        self.strikes.pass(tick.passed_secs);
+        self.pace.pass(tick.passed);
+        self.strikes.pass(tick.passed);
         self.trials.follow(settings);
         if self.attempt != settings.attempt {
             self.attempt = settings.attempt;
@@ -131,7 +133,7 @@ impl Memory {
         reaches_providers: bool,
         tick: Tick,
     ) {
-        self.connectivity.update(&view.replicas, reaches_providers, tick.watched_secs);
+        self.connectivity.update(&view.replicas, reaches_providers, tick.watched);
         if self.newest_id.is_none() {
             // The load may return before the replicas would have been closed, so a lost memory closes none.
             self.scaler.target = u32::try_from(view.replicas.len()).unwrap_or(u32::MAX);
@@ -150,7 +152,7 @@ impl Memory {
         }
         let ids =
             view.replicas.iter().map(|replica| replica.id).chain(view.ended.iter().map(|ended| ended.id));
-        self.newest_id = Some(ids.chain(self.newest_id).max().unwrap_or(0));
+        self.newest_id = Some(ids.chain(self.newest_id).max().unwrap_or_default());
     }
 
     fn learn_replica(&mut self, settings: &Settings, replica: &Replica, tick: Tick) {
@@ -161,7 +163,7 @@ impl Memory {
             track.notice_update(replica);
         }
         track.recent.has_single_try = is_wanted && self.trials.is_on_single_try();
-        for change in track.advance(&replica.phase, &settings.times, self.connectivity, tick.watched_secs) {
+        for change in track.advance(&replica.phase, &settings.times, self.connectivity, tick.watched) {
             match change {
                 Change::Matched => self.pace.note_match(),
                 Change::Proved if is_wanted => self.trials.note_proof(),
@@ -191,7 +193,7 @@ impl Memory {
             // An idle service keeps the replica that has tried the version, since its owner is about to use it.
             self.scaler.target = self.scaler.target.max(1);
         }
-        if replica.lease().is_some() && track.recent.empty_secs.is_some() {
+        if replica.lease().is_some() && track.recent.empty_for.is_some() {
             self.pace.note_empty_lease();
         }
         self.tracks.insert(replica.id, track);

@@ -1,22 +1,21 @@
 //! What a controller has read from the chain, the providers and its gateway.
 //!
-//! Times of the chain are given as seconds from its newest block, so the controller's clock need not agree with it.
+//! Times of the chain are given as durations from its newest block, so the controller's clock need not agree with it.
 //! Amounts are in the smallest unit of the spending key's token.
 
+use std::time::Duration;
+
+use iono_primitives::{LeaseId, ProviderId};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::settings::Version;
 
-/// The number of a replica's order, which its lease has too.
-pub type ReplicaId = u64;
-/// A provider's number in the registry.
-pub type ProviderId = u32;
-
 /// All that one decision is based on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Observation {
-    /// The controller's clock in Unix seconds. Only differences count.
-    pub now: u64,
+    /// The controller's clock. Only differences count.
+    pub now: Timestamp,
     /// What the chain says, or `None` if it does not answer or makes no blocks.
     pub chain: Option<ChainView>,
     /// Highest number of requests that were in flight or waiting at the gateway since the last decision.
@@ -72,8 +71,8 @@ pub enum Claim {
 pub enum KeyState {
     /// The controller's signer has its rights.
     Valid {
-        /// Seconds until the key expires.
-        secs_left: u64,
+        /// Time until the key expires.
+        time_left: Duration,
     },
     /// Its time is over.
     Expired,
@@ -100,7 +99,7 @@ pub struct Funds {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Replica {
     /// The number of the replica's order and lease.
-    pub id: ReplicaId,
+    pub id: LeaseId,
     /// The version of its manifest. A manifest that the controller does not know gets any other value.
     pub version: Version,
     /// How far the replica's order has come.
@@ -123,10 +122,10 @@ pub enum Phase {
 pub struct Lease {
     /// The provider that runs the lease.
     pub provider: ProviderId,
-    /// Seconds since its confirmation.
-    pub age_secs: u64,
-    /// Seconds until its paid time ends.
-    pub secs_left: u64,
+    /// Time since its confirmation.
+    pub age: Duration,
+    /// Time until its paid time ends.
+    pub time_left: Duration,
     /// What an extension by one hour locks, with the payer's fee, rounded up.
     pub hourly_cost: u128,
     /// Whether the chain lets it be extended. It does not while the provider drains, or while the lease's rate is above
@@ -204,7 +203,7 @@ impl Problem {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ended {
     /// The number of the order or lease.
-    pub id: ReplicaId,
+    pub id: LeaseId,
     /// The version of its manifest.
     pub version: Version,
     /// Why the order or lease is over.

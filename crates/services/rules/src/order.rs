@@ -9,7 +9,7 @@
 //! copies that data to a new replica.
 
 use crate::fleet::{Condition, Fleet, Member};
-use crate::memory::{Memory, REMEMBERED_SECS};
+use crate::memory::{Memory, STRIKE_LIFETIME};
 use crate::observation::{LastOrder, Phase};
 use crate::placement::Placement;
 use crate::settings::{Settings, Version};
@@ -33,7 +33,7 @@ pub(crate) fn need(settings: &Settings, fleet: &Fleet, memory: &Memory) -> Optio
     } else if fleet.connectivity.is_partitioned() {
         // The controller's own link may be cut, and then all replicas may be well. So it pays for only one new replica,
         // as a test, however many seem to be missing.
-        (fleet.connectivity.is_partitioned_for(settings.times.grace_secs) && starting == 0)
+        (fleet.connectivity.is_partitioned_for(settings.times.grace) && starting == 0)
             .then_some(Need::Partitioned)
     } else if fleet.missing() > 0 {
         // What has ended all replicas may end the new ones too, so only one is risked until it serves.
@@ -41,7 +41,7 @@ pub(crate) fn need(settings: &Settings, fleet: &Fleet, memory: &Memory) -> Optio
         (!is_risky).then_some(Need::Missing)
     } else {
         let is_steady = fleet.is_complete() && fleet.members.len() == fleet.target;
-        (is_steady && memory.shared_secs >= REMEMBERED_SECS).then_some(Need::Spread)
+        (is_steady && memory.shared_for >= STRIKE_LIFETIME).then_some(Need::Spread)
     }
 }
 

@@ -7,7 +7,7 @@
 //!
 //! An order on the chain can either allow or deny at most eight providers, so the choice has to fit into one such list.
 
-use crate::observation::ProviderId;
+use iono_primitives::ProviderId;
 
 /// Largest number of providers that an order can allow or deny.
 const MAX_LISTED: usize = 8;

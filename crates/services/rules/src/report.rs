@@ -1,11 +1,13 @@
 //! The states that apply to a service and to its replicas.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use iono_time::DAY;
+use iono_time::days;
 
 use crate::decision::{ReplicaState, ReplicaStatus, Status, Trial};
-use crate::fleet::{self, Condition, Flaw, Fleet, Member};
+use crate::fleet;
+use crate::fleet::{Condition, Flaw, Fleet, Member};
 use crate::memory::Memory;
 use crate::observation::Replica;
 use crate::retire::Retirement;
@@ -13,7 +15,7 @@ use crate::settings::Settings;
 use crate::state::State;
 
 /// The owner is warned this long before the spending key expires.
-const KEY_WARNING_SECS: u64 = 3 * DAY;
+const KEY_WARNING_TIME: Duration = days(3);
 
 /// The status of a service to which `state` and the `others` apply.
 pub(crate) fn status(
@@ -66,16 +68,16 @@ pub(crate) fn troubles(
     settings: &Settings,
     fleet: &Fleet,
     memory: &Memory,
-    key_secs_left: u64,
+    key_time_left: Duration,
 ) -> BTreeSet<State> {
     let is_rejected = memory.trials.trial == Trial::Rejected;
     let is_stuck_at_old_replica = fleet.count_in(Condition::Serving) > 0 && !fleet.is_complete();
     let troubles = [
         (State::HandoverFails, is_stuck_at_old_replica && memory.pace.do_handovers_keep_failing()),
-        (State::Blind, fleet.connectivity.is_partitioned_for(settings.times.grace_secs)),
+        (State::Blind, fleet.connectivity.is_partitioned_for(settings.times.grace)),
         (State::VersionFailed, fleet.version.is_none()),
         (State::RolledBack, is_rejected && fleet.version.is_some()),
-        (State::KeyExpiring, key_secs_left < KEY_WARNING_SECS),
+        (State::KeyExpiring, key_time_left < KEY_WARNING_TIME),
         (State::SharedProvider, fleet.is_crowded()),
     ];
     let mut states: BTreeSet<State> =

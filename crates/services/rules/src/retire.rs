@@ -8,22 +8,24 @@
 //! A failed replica may return. It is kept until another one serves in its place, or until it has been down for the
 //! abandon time, which bounds the rent that is paid for nothing.
 
+use iono_primitives::LeaseId;
+
 use crate::decision::CloseReason;
 use crate::fleet::{Condition, Flaw, Fleet, Member};
-use crate::observation::{Health, ReplicaId};
+use crate::observation::Health;
 use crate::settings::{Settings, Times};
 
 /// A lease that has less than this part of its duration left has missed two chances of an extension.
-const LAPSING_PART: u64 = 8;
+const LAPSING_PART: u32 = 8;
 
 /// The replicas that are on their way out.
 #[derive(Debug, Default)]
 pub(crate) struct Retirement {
     /// The replicas that finish their requests before they are closed.
-    pub(crate) draining: Vec<ReplicaId>,
+    pub(crate) draining: Vec<LeaseId>,
     /// The replicas that finish their requests because their paid time is about to end.
-    pub(crate) lapsing: Vec<ReplicaId>,
-    pub(crate) closing: Vec<(ReplicaId, CloseReason)>,
+    pub(crate) lapsing: Vec<LeaseId>,
+    pub(crate) closing: Vec<(LeaseId, CloseReason)>,
 }
 
 impl Retirement {
@@ -42,11 +44,11 @@ impl Retirement {
         plan
     }
 
-    pub(crate) fn reason_to_close(&self, id: ReplicaId) -> Option<CloseReason> {
+    pub(crate) fn reason_to_close(&self, id: LeaseId) -> Option<CloseReason> {
         self.closing.iter().find(|(closing, _)| *closing == id).map(|(_, reason)| *reason)
     }
 
-    pub(crate) fn includes(&self, id: ReplicaId) -> bool {
+    pub(crate) fn includes(&self, id: LeaseId) -> bool {
         self.draining.contains(&id) || self.reason_to_close(id).is_some()
     }
 
@@ -57,7 +59,7 @@ impl Retirement {
         for member in serving().skip(fleet.target) {
             // A count of requests tells something only if it was taken after the gateway had stopped sending more.
             let is_idle = member.lease().is_some_and(|lease| lease.requests == 0);
-            if member.track.recent.draining_secs.is_some_and(|secs| is_idle || secs >= times.drain_secs) {
+            if member.track.recent.draining_for.is_some_and(|time| is_idle || time >= times.drain) {
                 self.closing.push((member.id(), reason_for(member)));
             } else {
                 self.draining.push(member.id());
@@ -66,8 +68,9 @@ impl Retirement {
 
         // The end of a lease would cut its requests off, so a lease that was not extended drains shortly before that.
         // If all are about to end, none drains, since no replica would be left for the requests.
-        let last_secs = times.drain_secs.min(times.lease_secs / LAPSING_PART);
-        let is_lapsing = |member: &&Member| member.lease().is_some_and(|lease| lease.secs_left <= last_secs);
+        let last_stretch = times.drain.min(times.lease / LAPSING_PART);
+        let is_lapsing =
+            |member: &&Member| member.lease().is_some_and(|lease| lease.time_left <= last_stretch);
         if !serving().take(fleet.target).all(|member| is_lapsing(&member)) {
             self.lapsing = serving().take(fleet.target).filter(is_lapsing).map(Member::id).collect();
         }
@@ -83,7 +86,7 @@ impl Retirement {
             let is_useless = member.flaw.is_some() || position >= useful;
             if is_useless && is_surely_idle(member, fleet) {
                 self.closing.push((member.id(), reason_for(member)));
-            } else if member.track.recent.empty_secs.is_some_and(|secs| secs >= times.abandon_secs) {
+            } else if member.track.recent.empty_for.is_some_and(|time| time >= times.abandon) {
                 self.closing.push((member.id(), CloseReason::NeverStarted));
             }
         }
@@ -102,7 +105,7 @@ impl Retirement {
                 // It is closed by a later decision.
             } else if waiting.len() >= unreplaced {
                 self.closing.push((member.id(), CloseReason::Replaced));
-            } else if member.track.down_secs >= times.abandon_secs {
+            } else if member.track.down_time >= times.abandon {
                 self.closing.push((member.id(), CloseReason::Abandoned));
             } else {
                 waiting.push(member.id());
@@ -125,8 +128,8 @@ fn is_finishing_requests(member: &Member, times: &Times) -> bool {
     let has_requests =
         member.lease().is_some_and(|lease| lease.requests > 0 && lease.health != Health::Unreachable);
     // One that keeps coming and going is never down for long, and always has new requests.
-    let waited_secs = member.track.down_secs.max(member.track.failed_secs);
-    has_requests && waited_secs < times.drain_secs.min(times.abandon_secs)
+    let waited = member.track.down_time.max(member.track.failed_for);
+    has_requests && waited < times.drain.min(times.abandon)
 }
 
 /// Whether a replica that does not answer cannot be one that serves unseen.

@@ -1,13 +1,14 @@
 //! What the owner of a service has asked for.
 
-use iono_time::{HOUR, MINUTE};
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 /// An update stops containers and starts others, so it gets this many grace times.
-const GRACE_TIMES_FOR_UPDATE: u64 = 2;
+const GRACE_TIMES_FOR_UPDATE: u32 = 2;
 /// Shortest time that an update in place gets. A short grace time must not fail every update, since stopping a
 /// container alone may take ten seconds.
-const MIN_UPDATE_SECS: u64 = MINUTE;
+const MIN_UPDATE_TIME: Duration = Duration::from_mins(1);
 
 /// Names one manifest of a service. The rules only compare versions for equality.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -37,39 +38,46 @@ pub struct Settings {
     pub times: Times,
 }
 
-/// How long the controller waits for each thing, in seconds.
+/// How long the controller waits for each thing. Each is a whole number of seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Times {
     /// Duration of an order, and of an extension.
-    pub lease_secs: u64,
+    #[serde(rename = "lease_secs", with = "iono_time::seconds")]
+    pub lease: Duration,
     /// How long a replica may be down before it is replaced.
-    pub grace_secs: u64,
+    #[serde(rename = "grace_secs", with = "iono_time::seconds")]
+    pub grace: Duration,
     /// How long a new replica may take from its lease's start to its first answer.
-    pub start_secs: u64,
+    #[serde(rename = "start_secs", with = "iono_time::seconds")]
+    pub start: Duration,
     /// How long a replica may be down before it is closed without a replacement.
-    pub abandon_secs: u64,
+    #[serde(rename = "abandon_secs", with = "iono_time::seconds")]
+    pub abandon: Duration,
     /// How long the requests in flight get to finish before their replica is closed.
-    pub drain_secs: u64,
+    #[serde(rename = "drain_secs", with = "iono_time::seconds")]
+    pub drain: Duration,
     /// How long the load has to be too high before the service grows.
-    pub scale_up_secs: u64,
+    #[serde(rename = "scale_up_secs", with = "iono_time::seconds")]
+    pub scale_up: Duration,
     /// How long the load has to be low before the service shrinks.
-    pub scale_down_secs: u64,
+    #[serde(rename = "scale_down_secs", with = "iono_time::seconds")]
+    pub scale_down: Duration,
 }
 
 impl Default for Times {
     fn default() -> Self {
         Self {
             // Half of it is always paid ahead, which outlasts an outage of the chain of up to three hours.
-            lease_secs: 6 * HOUR,
-            grace_secs: 30,
+            lease: Duration::from_hours(6),
+            grace: Duration::from_secs(30),
             // A replica may have to download a model.
-            start_secs: 15 * MINUTE,
-            abandon_secs: 5 * MINUTE,
-            drain_secs: 2 * MINUTE,
-            scale_up_secs: 10,
+            start: Duration::from_mins(15),
+            abandon: Duration::from_mins(5),
+            drain: Duration::from_mins(2),
+            scale_up: Duration::from_secs(10),
             // Each new order costs a match fee and gas, so a short lull must not end a lease.
-            scale_down_secs: 10 * MINUTE,
+            scale_down: Duration::from_mins(10),
         }
     }
 }
@@ -77,8 +85,8 @@ impl Default for Times {
 impl Times {
     /// How long the requests of a service with volumes wait for a new version, before that is given up.
     #[must_use]
-    pub fn update_secs(&self) -> u64 {
-        self.grace_secs.saturating_mul(GRACE_TIMES_FOR_UPDATE).max(MIN_UPDATE_SECS)
+    pub fn update(&self) -> Duration {
+        self.grace.saturating_mul(GRACE_TIMES_FOR_UPDATE).max(MIN_UPDATE_TIME)
     }
 }
 

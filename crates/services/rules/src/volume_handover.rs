@@ -12,17 +12,16 @@
 
 use std::collections::BTreeSet;
 
+use iono_primitives::LeaseId;
 use serde::{Deserialize, Serialize};
-
-use crate::observation::ReplicaId;
 
 /// Who has the data. It is kept beside the snapshots, so that every later controller knows it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roles {
     /// The replica that has the service's data. Its lease may have ended.
-    pub primary: Option<ReplicaId>,
+    pub primary: Option<LeaseId>,
     /// The replica that is taking the data over. It is recorded before it may start.
-    pub successor: Option<ReplicaId>,
+    pub successor: Option<LeaseId>,
     /// Whether the successor lacks the primary's last writes.
     pub is_lossy: bool,
 }
@@ -31,7 +30,7 @@ pub struct Roles {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Member {
     /// The number of the replica's order and lease.
-    pub id: ReplicaId,
+    pub id: LeaseId,
     /// What the replica is doing.
     pub activity: Activity,
     /// Whether [`decide`](crate::decide) calls the replica failed, or wants to close it.
@@ -59,9 +58,9 @@ pub enum Activity {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
     /// Take a snapshot of the primary, and prune the older ones.
-    Snapshot(ReplicaId),
+    Snapshot(LeaseId),
     /// Send this replica the latest snapshot, record it as the successor, and let it start.
-    HandOver(LastSnapshot, ReplicaId),
+    HandOver(LastSnapshot, LeaseId),
     /// Store these roles.
     Record(Roles),
 }
@@ -72,11 +71,11 @@ pub enum LastSnapshot {
     /// There was no primary yet.
     Needless,
     /// The handover waits until it succeeds.
-    Required(ReplicaId),
+    Required(LeaseId),
     /// The primary is abandoned or has ended, and its provider may still have the volumes.
-    Tried(ReplicaId),
+    Tried(LeaseId),
     /// The primary's provider is gone, or has lost the volumes.
-    Impossible(ReplicaId),
+    Impossible(LeaseId),
 }
 
 /// What a provider says of the volumes of a running lease.
@@ -98,14 +97,14 @@ pub enum Volumes {
 #[must_use]
 pub fn lease_with_data(
     recorded: Option<Roles>,
-    running: &[(ReplicaId, Volumes)],
-    saved: Option<ReplicaId>,
-) -> Option<ReplicaId> {
+    running: &[(LeaseId, Volumes)],
+    saved: Option<LeaseId>,
+) -> Option<LeaseId> {
     let roles = recorded.unwrap_or_default();
     // A former primary runs until its close.
-    let is_current = |id: ReplicaId| roles.primary.is_none_or(|primary| id >= primary);
+    let is_current = |id: LeaseId| roles.primary.is_none_or(|primary| id >= primary);
     let running: Vec<_> = running.iter().filter(|(id, _)| is_current(*id)).collect();
-    let is_running = |id: &ReplicaId| running.iter().any(|(other, _)| other == id);
+    let is_running = |id: &LeaseId| running.iter().any(|(other, _)| other == id);
     // Only a primary gets into a snapshot.
     if let Some(primary) = roles.primary.filter(is_running).or(saved.filter(is_running)) {
         return Some(primary);
@@ -125,12 +124,12 @@ pub fn lease_with_data(
 /// Whether a lease's volumes may become the latest snapshot. Any provider can say that its lease has data, and would
 /// then replace the service's by its own. So the vault has to know the lease, unless it has nothing to lose.
 #[must_use]
-pub fn is_known_to_vault(lease: ReplicaId, recorded: Option<Roles>, saved: Option<ReplicaId>) -> bool {
+pub fn is_known_to_vault(lease: LeaseId, recorded: Option<Roles>, saved: Option<LeaseId>) -> bool {
     let is_empty = recorded.is_none() && saved.is_none();
     is_empty || saved == Some(lease) || recorded.is_some_and(|roles| roles.primary == Some(lease))
 }
 
-fn find(id: Option<ReplicaId>, members: &[Member]) -> Option<&Member> {
+fn find(id: Option<LeaseId>, members: &[Member]) -> Option<&Member> {
     members.iter().find(|member| Some(member.id) == id)
 }
 
@@ -140,7 +139,7 @@ impl Roles {
     pub fn next_step(
         self,
         members: &[Member],
-        saved: Option<ReplicaId>,
+        saved: Option<LeaseId>,
         is_snapshot_due: bool,
     ) -> Option<Step> {
         if self.successor.is_some() {
@@ -158,7 +157,7 @@ impl Roles {
         (is_snapshot_due && primary.activity == Activity::Serving).then_some(Step::Snapshot(primary.id))
     }
 
-    fn step_of_successor(self, members: &[Member], saved: Option<ReplicaId>) -> Option<Step> {
+    fn step_of_successor(self, members: &[Member], saved: Option<LeaseId>) -> Option<Step> {
         let way_back = Some(record_only(self.primary));
         let Some(successor) = find(self.successor, members) else { return way_back };
         let is_primary_back =
@@ -181,14 +180,14 @@ impl Roles {
 
     /// Whether a replica may become the primary without a handover. Somebody may have removed the record. A replica
     /// then keeps its data, unless the vault has another one's.
-    fn may_adopt(self, member: &Member, saved: Option<ReplicaId>) -> bool {
+    fn may_adopt(self, member: &Member, saved: Option<LeaseId>) -> bool {
         self == Self::default() && saved.is_none_or(|lease| lease == member.id)
     }
 
     /// Corrects a record that is older than the primary which the controller knows. The owner may have removed the
     /// record or restored the vault to an earlier time, and the replica with the data would then be closed as a stray.
     #[must_use]
-    pub fn with_known_primary(self, known: ReplicaId) -> Self {
+    pub fn with_known_primary(self, known: LeaseId) -> Self {
         if self.primary.is_some_and(|recorded| recorded >= known) {
             return self;
         }
@@ -205,8 +204,8 @@ impl Roles {
     pub fn unrecorded_primary<'a>(
         self,
         members: &'a [Member],
-        inherited: &BTreeSet<ReplicaId>,
-        saved: Option<ReplicaId>,
+        inherited: &BTreeSet<LeaseId>,
+        saved: Option<LeaseId>,
     ) -> Option<&'a Member> {
         if find(self.primary, members).is_some() {
             return None;
@@ -223,20 +222,20 @@ impl Roles {
 
     /// The primary, if the roles `next` replace it by a successor that has all its data.
     #[must_use]
-    pub fn saved_by(self, next: Self) -> Option<ReplicaId> {
+    pub fn saved_by(self, next: Self) -> Option<LeaseId> {
         let is_handed_over = self.successor.is_some() && next.primary == self.successor && !self.is_lossy;
         self.primary.filter(|primary| is_handed_over && next.primary != Some(*primary))
     }
 
     /// The replica that may get requests.
     #[must_use]
-    pub fn open_replica(self, members: &[Member]) -> Option<ReplicaId> {
+    pub fn open_replica(self, members: &[Member]) -> Option<LeaseId> {
         self.primary.filter(|_| find(self.successor, members).is_none())
     }
 
     /// Whether a replica has to be closed: it is a former primary, or has started without the data.
     #[must_use]
-    pub fn is_stray(self, member: &Member, saved: Option<ReplicaId>) -> bool {
+    pub fn is_stray(self, member: &Member, saved: Option<LeaseId>) -> bool {
         let has_role =
             [self.primary, self.successor].contains(&Some(member.id)) || self.may_adopt(member, saved);
         let is_former = self.primary.is_some_and(|primary| member.id < primary);
@@ -245,7 +244,7 @@ impl Roles {
 
     /// The snapshot with which a handover begins. `None` while the primary's provider is silent, and may only be
     /// rebooting.
-    fn last_snapshot(self, members: &[Member], saved: Option<ReplicaId>) -> Option<LastSnapshot> {
+    fn last_snapshot(self, members: &[Member], saved: Option<LeaseId>) -> Option<LastSnapshot> {
         let Some(id) = self.primary else { return Some(LastSnapshot::Needless) };
         let Some(primary) = find(self.primary, members) else { return Some(LastSnapshot::Tried(id)) };
         match primary.activity {
@@ -260,6 +259,6 @@ impl Roles {
     }
 }
 
-fn record_only(primary: Option<ReplicaId>) -> Step {
+fn record_only(primary: Option<LeaseId>) -> Step {
     Step::Record(Roles { primary, ..Roles::default() })
 }

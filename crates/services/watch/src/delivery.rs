@@ -4,12 +4,13 @@ mod command;
 mod webhook;
 
 use iono_client::{Address, Error, Result};
-use iono_time::unix_now;
+use iono_time::Timestamp;
+
+use crate::message::Message;
+use crate::outbox::Queue;
 
 pub use self::command::ShellCommand;
 pub use self::webhook::{WEBHOOK_VARIABLE, Webhook, WebhookFormat};
-use crate::message::Message;
-use crate::outbox::Queue;
 
 /// Shows a message to the user.
 pub type Print = Box<dyn Fn(&Message) -> Result<()> + Send + Sync>;
@@ -53,7 +54,7 @@ impl Destinations {
 
     /// Sends a test message to each destination, and returns the failures.
     pub async fn send_test(&self, account: Address) -> Vec<Error> {
-        let message = Message::test(account, unix_now());
+        let message = Message::test(account, Timestamp::now());
         let mut failures = Vec::new();
         for queue in self.queues() {
             failures.extend(self.send(queue, &message).await.err());

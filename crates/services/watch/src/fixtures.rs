@@ -5,14 +5,15 @@ use iono_client::spending_keys::GasMoney;
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
 use iono_lease_api::LastExit;
-use iono_time::DAY;
+use iono_primitives::WalletId;
+use iono_time::{DAY, Timestamp, days};
 
 use crate::observation::{
     Controller, EscrowAccount, GasPayer, Key, LiveLease, Market, Observation, Reading, Service, Vault,
 };
 
 /// 2027-01-01T00:00:00Z.
-pub(crate) const NOW: u64 = 1_798_761_600;
+pub(crate) const NOW: Timestamp = Timestamp::from_secs(1_798_761_600);
 pub(crate) const FUND: B256 = B256::repeat_byte(0xab);
 
 /// A token without decimals.
@@ -43,10 +44,10 @@ pub(crate) fn lease(id: u64, wallet: u64) -> LiveLease {
     let mut health = LeaseHealth::default();
     health.id = id;
     health.provider = 3;
-    health.ends_at = NOW + 2 * DAY;
+    health.ends_at = (NOW + days(2)).as_secs();
     health.seconds_left = 2 * DAY;
     health.services = vec![service];
-    LiveLease { health, wallet, token: 1, daily_rent: U256::from(24), will_renew: false }
+    LiveLease { health, wallet: WalletId(wallet), token: 1, daily_rent: U256::from(24), will_renew: false }
 }
 
 pub(crate) fn container(lease: &mut LiveLease) -> &mut ServiceSummary {
@@ -58,21 +59,21 @@ pub(crate) fn go_silent(lease: &mut LiveLease) {
     lease.health.provider_error = Some("refused".into());
 }
 
-pub(crate) fn exit(code: i64, at: u64) -> Option<LastExit> {
-    Some(LastExit { code, reason: "failed".into(), at_ms: at * 1_000 })
+pub(crate) fn exit(code: i64, at: Timestamp) -> Option<LastExit> {
+    Some(LastExit { code, reason: "failed".into(), at_ms: at.as_secs() * 1_000 })
 }
 
 /// Lease 12 is in the account's own wallet 1, and lease 13 in wallet 2 of the spending key `ci`.
 pub(crate) fn market() -> Market {
     let key = Key {
         name: "ci".into(),
-        wallet: 2,
+        wallet: WalletId(2),
         token: token(),
         daily_limit: U256::from(100),
         used: U256::from(24),
         free: U256::from(48),
         minimum_balance: U256::from(5),
-        expires_at: Some(NOW + 30 * DAY),
+        expires_at: Some(NOW + days(30)),
     };
     let signer = GasPayer {
         address: Address::ZERO,
@@ -86,7 +87,7 @@ pub(crate) fn market() -> Market {
         leases: vec![lease(12, 1), lease(13, 2)],
         ends: Vec::new(),
         escrow_accounts: vec![EscrowAccount {
-            wallet: 1,
+            wallet: WalletId(1),
             token: token(),
             free: U256::from(4),
             outside: U256::from(20),

@@ -2,35 +2,37 @@
 //! nobody watched.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use iono_time::{DAY, HOUR};
+use iono_primitives::LeaseId;
+use iono_time::{Timestamp, days};
 use serde::{Deserialize, Serialize};
 
 use crate::observation::{EndedLease, Market};
 
 /// The first look reports what has happened this long before it, and not the account's whole past.
-const FIRST_LOOK_BACK_SECONDS: u64 = DAY;
+const FIRST_LOOK_BACK: Duration = days(1);
 /// Crashes that are seen within this time of each other are one matter.
-const CRASH_SERIES_SECONDS: u64 = HOUR;
+const MAX_GAP_IN_SERIES: Duration = Duration::from_hours(1);
 
-/// What earlier looks have seen. Times are the chain's, in unix seconds.
+/// What earlier looks have seen. Times are the chain's.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct History {
     /// Nothing before this time is reported.
-    begins_at: Option<u64>,
-    live_leases: BTreeSet<u64>,
+    begins_at: Option<Timestamp>,
+    live_leases: BTreeSet<LeaseId>,
     /// The tenant's names for its leases. A provider no longer tells them once a lease has ended.
     #[serde(default)]
-    names: BTreeMap<u64, String>,
-    known_ends: BTreeSet<u64>,
-    crashes: BTreeMap<u64, CrashSeries>,
+    names: BTreeMap<LeaseId, String>,
+    known_ends: BTreeSet<LeaseId>,
+    crashes: BTreeMap<LeaseId, CrashSeries>,
 }
 
 /// The latest crashes of a lease.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct CrashSeries {
-    first_seen_at: u64,
-    last_seen_at: u64,
+    first_seen_at: Timestamp,
+    last_seen_at: Timestamp,
     /// The last crash by the provider's clock, which tells it from the next one.
     exit_at_ms: u64,
 }
@@ -38,7 +40,7 @@ struct CrashSeries {
 impl History {
     /// Takes note of a look, and returns the ends that have to be reported.
     pub(crate) fn record(&mut self, market: &Market) -> Vec<EndedLease> {
-        let begins_at = *self.begins_at.get_or_insert(market.now.saturating_sub(FIRST_LOOK_BACK_SECONDS));
+        let begins_at = *self.begins_at.get_or_insert(market.now - FIRST_LOOK_BACK);
         let mut news = Vec::new();
         for end in &market.ends {
             let is_new = self.known_ends.insert(end.id);
@@ -50,26 +52,26 @@ impl History {
             }
         }
         let leases = || market.leases.iter().map(|lease| &lease.health);
-        self.live_leases = leases().map(|lease| lease.id).collect();
+        self.live_leases = leases().map(|lease| LeaseId(lease.id)).collect();
         self.names.retain(|lease, _| self.live_leases.contains(lease));
-        self.names.extend(leases().filter_map(|lease| Some((lease.id, lease.name.clone()?))));
+        self.names.extend(leases().filter_map(|lease| Some((LeaseId(lease.id), lease.name.clone()?))));
         self.crashes.retain(|lease, _| self.live_leases.contains(lease));
         for lease in leases() {
             let Some((_, exit)) = lease.last_crash() else { continue };
-            let crashed_at = exit.at_ms / 1_000 + market.clock_offset.as_secs();
+            let crashed_at = Timestamp::from_secs(exit.at_ms / 1_000) + market.clock_offset;
             if crashed_at >= begins_at {
-                self.record_crash(lease.id, exit.at_ms, market.now);
+                self.record_crash(LeaseId(lease.id), exit.at_ms, market.now);
             }
         }
         news
     }
 
     /// Whether the end of a lease was recorded, so that a look need not read more about it.
-    pub(crate) fn knows_end(&self, lease: u64) -> bool {
+    pub(crate) fn knows_end(&self, lease: LeaseId) -> bool {
         self.known_ends.contains(&lease)
     }
 
-    fn record_crash(&mut self, lease: u64, exit_at_ms: u64, now: u64) {
+    fn record_crash(&mut self, lease: LeaseId, exit_at_ms: u64, now: Timestamp) {
         if self.crashes.get(&lease).is_some_and(|known| exit_at_ms <= known.exit_at_ms) {
             return;
         }
@@ -78,9 +80,9 @@ impl History {
     }
 
     /// When the lease's present series of crashes was first seen; `None` if it has run long enough without one.
-    pub(crate) fn crashing_since(&self, lease: u64, now: u64) -> Option<u64> {
+    pub(crate) fn crashing_since(&self, lease: LeaseId, now: Timestamp) -> Option<Timestamp> {
         let series = self.crashes.get(&lease)?;
-        (now < series.last_seen_at + CRASH_SERIES_SECONDS).then_some(series.first_seen_at)
+        (now < series.last_seen_at + MAX_GAP_IN_SERIES).then_some(series.first_seen_at)
     }
 }
 

@@ -4,6 +4,7 @@ use std::fmt;
 
 use iono_client::Address;
 use iono_health::{Change, Finding, Kind, Severity};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::text::{date, foreign};
@@ -13,7 +14,7 @@ use crate::text::{date, foreign};
 #[non_exhaustive]
 pub struct Message {
     /// When the finding was found, in unix seconds. Together with `finding` it tells a message that arrives twice.
-    pub at: u64,
+    pub at: Timestamp,
     /// The watched account.
     pub account: Address,
     /// The finding's name, such as `lease:12:ending`.
@@ -36,7 +37,7 @@ pub struct Message {
 }
 
 impl Message {
-    pub(crate) fn new(change: Change, finding: Finding, account: Address, at: u64) -> Self {
+    pub(crate) fn new(change: Change, finding: Finding, account: Address, at: Timestamp) -> Self {
         let holds = !ends_finding(change);
         Self {
             at,
@@ -53,7 +54,7 @@ impl Message {
     }
 
     /// A message that only shows that messages arrive.
-    pub(crate) fn test(account: Address, at: u64) -> Self {
+    pub(crate) fn test(account: Address, at: Timestamp) -> Self {
         Self {
             at,
             account,

@@ -10,7 +10,8 @@ use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
 use iono_controller::health::Outage;
 use iono_health::{Finding, Visibility};
-use iono_primitives::CloseReason;
+use iono_primitives::{CloseReason, LeaseId, ProviderId, WalletId};
+use iono_time::Timestamp;
 
 use crate::subject::Subject;
 
@@ -42,8 +43,8 @@ pub(crate) enum Reading<T> {
 /// The account's leases and money.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Market {
-    /// The time of the newest block, in unix seconds.
-    pub(crate) now: u64,
+    /// The time of the newest block.
+    pub(crate) now: Timestamp,
     /// How far the chain of an advanced devnet is ahead of the engines, which date the crashes.
     pub(crate) clock_offset: Duration,
     pub(crate) leases: Vec<LiveLease>,
@@ -54,7 +55,7 @@ pub(crate) struct Market {
     /// with its plans.
     pub(crate) keys: Vec<Key>,
     /// The wallet of the spending key that the account is set up with, if it is no longer that key's signer.
-    pub(crate) revoked_wallet: Option<u64>,
+    pub(crate) revoked_wallet: Option<WalletId>,
     pub(crate) gas_payers: Vec<GasPayer>,
     pub(crate) succession: Option<Succession>,
     /// The contracts that governance wants to add, by the number of their announcement.
@@ -65,7 +66,7 @@ pub(crate) struct Market {
 #[derive(Debug, Clone)]
 pub(crate) struct LiveLease {
     pub(crate) health: LeaseHealth,
-    pub(crate) wallet: u64,
+    pub(crate) wallet: WalletId,
     pub(crate) token: u16,
     /// The rent of a day with fees, in the token's smallest unit.
     pub(crate) daily_rent: U256,
@@ -75,20 +76,20 @@ pub(crate) struct LiveLease {
 /// A lease that is closed, or past its end.
 #[derive(Debug, Clone)]
 pub(crate) struct EndedLease {
-    pub(crate) id: u64,
+    pub(crate) id: LeaseId,
     /// The name of its job. The history fills in the tenant's name for any other.
     pub(crate) name: Option<String>,
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     pub(crate) is_replica: bool,
     pub(crate) reason: CloseReason,
-    /// The end of its billed time, in unix seconds. For a paused lease that is the start of the pause.
-    pub(crate) stopped_at: u64,
+    /// The end of its billed time. For a paused lease that is the start of the pause.
+    pub(crate) stopped_at: Timestamp,
 }
 
 /// One token in an escrow account that the account owns itself.
 #[derive(Debug, Clone)]
 pub(crate) struct EscrowAccount {
-    pub(crate) wallet: u64,
+    pub(crate) wallet: WalletId,
     pub(crate) token: Token,
     pub(crate) free: U256,
     /// What the owner holds outside of escrow, from which an extension deposits what it lacks.
@@ -99,14 +100,14 @@ pub(crate) struct EscrowAccount {
 #[derive(Debug, Clone)]
 pub(crate) struct Key {
     pub(crate) name: String,
-    pub(crate) wallet: u64,
+    pub(crate) wallet: WalletId,
     pub(crate) token: Token,
     pub(crate) daily_limit: U256,
     pub(crate) used: U256,
     pub(crate) free: U256,
     /// What has to be free for the smallest order.
     pub(crate) minimum_balance: U256,
-    pub(crate) expires_at: Option<u64>,
+    pub(crate) expires_at: Option<Timestamp>,
 }
 
 /// An account that has to send transactions.

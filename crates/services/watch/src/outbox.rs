@@ -53,7 +53,8 @@ mod tests {
 
     #[test]
     fn only_reminders_of_waiting_messages_are_dropped() {
-        let message = |change| Message { change, ..Message::test(Address::ZERO, 0) };
+        let message =
+            |change| Message { change, ..Message::test(Address::ZERO, iono_time::Timestamp::EPOCH) };
         let mut outbox = Outbox::default();
         for change in [Change::New, Change::Reminder, Change::Worse, Change::Resolved] {
             outbox.add(Queue::Webhook, &message(change));

@@ -14,7 +14,7 @@ use iono_client::chain::CallContext as _;
 use iono_client::time::format_span;
 use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
 use iono_jobs::JobStore;
-use iono_time::{HOUR, MINUTE, clock_offset, unix_now};
+use iono_time::{Timestamp, clock_offset};
 
 use self::functions::Part;
 use crate::history::History;
@@ -24,12 +24,12 @@ use crate::text::date;
 
 /// The timeout for reading one part. A part that takes longer counts as unreadable, so that nothing that hangs stops
 /// the watching.
-const TIME_LIMIT: Duration = Duration::from_secs(10 * MINUTE);
+const TIME_LIMIT: Duration = Duration::from_mins(10);
 /// How often vaults and budgets are read. The check of a vault has all holders list their pieces, and that of budgets
 /// searches the chain's logs. Both are too much work for every look.
-const COSTLY_READ_INTERVAL: Duration = Duration::from_secs(HOUR);
+const COSTLY_READ_INTERVAL: Duration = Duration::from_hours(1);
 /// An RPC whose newest block is older than this, and stays the same, no longer shows what happens.
-const MAX_BLOCK_AGE_SECONDS: u64 = 10 * MINUTE;
+const MAX_BLOCK_AGE: Duration = Duration::from_mins(10);
 
 /// The watched account, and the folders in which this machine has what it knows of the account.
 pub struct Account {
@@ -146,16 +146,21 @@ fn may_have_outlived_snapshot(failure: &Error) -> bool {
 }
 
 async fn require_progress(client: &Client, memory: &mut Memory) -> Result<()> {
-    let (block, now) = client.chain().head().await?;
+    let (block, block_time) = client.chain().head().await?;
+    let block_time = Timestamp::from_secs(block_time);
     let last_block = memory.last_block.replace(block);
-    if has_stalled(last_block, block, unix_now().saturating_sub(now)) {
-        return Err(Error::new(ErrorKind::Rpc, format!("the RPC has no block after that of {}", date(now))));
+    if has_stalled(last_block, block, Timestamp::now().saturating_duration_since(block_time)) {
+        return Err(Error::new(
+            ErrorKind::Rpc,
+            format!("the RPC has no block after that of {}", date(block_time)),
+        ));
     }
     Ok(())
 }
 
 async fn read_market(client: &Client, history: &History) -> Result<Market> {
-    let (_, now) = client.chain().head().await?;
+    let (_, block_time) = client.chain().head().await?;
+    let now = Timestamp::from_secs(block_time);
     let keys = client.usable_spending_keys().await?;
     let mut market = Market { now, clock_offset: clock_offset(), ..Market::default() };
     let own_wallets = leases::read(client, &keys, history, &mut market).await?;
@@ -169,8 +174,8 @@ async fn read_market(client: &Client, history: &History) -> Result<Market> {
 }
 
 /// Whether the RPC has stopped showing new blocks. The age alone says nothing, since this machine's clock may be wrong.
-fn has_stalled(last_block: Option<u64>, block: u64, age_seconds: u64) -> bool {
-    last_block == Some(block) && age_seconds > MAX_BLOCK_AGE_SECONDS
+fn has_stalled(last_block: Option<u64>, block: u64, age: Duration) -> bool {
+    last_block == Some(block) && age > MAX_BLOCK_AGE
 }
 
 /// Reads a part within the time limit. The future is boxed because those of the clients are large.
@@ -190,7 +195,11 @@ mod tests {
         for (last_block, age_seconds, expected) in
             [(Some(7), 601, true), (Some(7), 600, false), (Some(6), 9_000, false), (None, 9_000, false)]
         {
-            assert_eq!(has_stalled(last_block, 7, age_seconds), expected, "{last_block:?} {age_seconds}");
+            assert_eq!(
+                has_stalled(last_block, 7, Duration::from_secs(age_seconds)),
+                expected,
+                "{last_block:?} {age_seconds}"
+            );
         }
     }
 }

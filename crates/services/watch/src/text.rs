@@ -1,6 +1,7 @@
 //! The parts of messages that others have written, and times.
 
 use iono_client::time::format_timestamp;
+use iono_time::Timestamp;
 
 /// Keeps a message's text and remedy together within the 2,000 characters that Discord accepts.
 const MAX_FOREIGN_CHARACTERS: usize = 900;
@@ -25,9 +26,9 @@ pub(crate) fn shorten(text: &str, max_characters: usize) -> String {
     text.chars().take(max_characters.saturating_sub(1)).chain(['…']).collect()
 }
 
-/// Formats unix seconds, such as `2027-01-01T06:00:00Z`.
-pub(crate) fn date(unix_seconds: u64) -> String {
-    format_timestamp(unix_seconds.saturating_mul(1_000))
+/// Formats a time, such as `2027-01-01T06:00:00Z`.
+pub(crate) fn date(time: Timestamp) -> String {
+    format_timestamp(time.as_secs().saturating_mul(1_000))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use iono_client::{Address, AddressBook, Client, ErrorContext as _, ErrorKind, Re
 use iono_health::{Change, Finding, Timing};
 use iono_tasks::Periodic;
 use iono_telemetry::{Health, Shutdown, TelemetryConfig};
-use iono_time::{MINUTE, unix_now};
+use iono_time::{MINUTE, Timestamp};
 
 use crate::delivery::Destinations;
 use crate::findings;
@@ -82,7 +82,7 @@ impl Watcher {
     pub async fn look(&mut self, connect: &impl AsyncFn() -> Result<Client>) -> Option<Outcome> {
         let stop = self.shutdown.token();
         let observation = stop.run_until_cancelled(self.reader.observe(connect, &mut self.memory)).await?;
-        let events = self.decide(&observation, unix_now());
+        let events = self.decide(&observation, Timestamp::now());
         // With a full disk a message may come twice, which is better than never.
         let mut failures = Vec::from_iter(self.file.write(&self.memory).err());
         let mut undelivered = 0;
@@ -132,7 +132,7 @@ impl Watcher {
     }
 
     /// Puts the messages about an observation into the outbox, and returns the events among its findings.
-    fn decide(&mut self, observation: &Observation, now: u64) -> Vec<Finding> {
+    fn decide(&mut self, observation: &Observation, now: Timestamp) -> Vec<Finding> {
         let Memory { history, tracker, outbox, .. } = &mut self.memory;
         let is_ignored = |finding: &Finding| self.settings.ignored.iter().any(|name| finding.is_named(name));
 

@@ -7,7 +7,11 @@ use super::*;
 use crate::finding::Severity::{Critical, Info, Warning};
 use crate::finding::{About, Kind};
 
-const TIMING: Timing = Timing { grace_period_seconds: 300, reminder_seconds: Some(DAY) };
+const TIMING: Timing = Timing { grace_period: Duration::from_mins(5), reminder: Some(days(1)) };
+
+fn at(unix_seconds: u64) -> Timestamp {
+    Timestamp::from_secs(unix_seconds)
+}
 
 #[derive(Debug, Clone, Copy)]
 enum Look {
@@ -28,9 +32,9 @@ fn check(finding: &Finding, timing: Timing, steps: &[(u64, Look, Option<Change>)
         let reports = match look {
             Present(severity, level) => {
                 let present = finding.clone().with_severity(severity).worse_by(level);
-                tracker.update(vec![(0, present.clone()), (0, present)], |_| Seen, timing, now)
+                tracker.update(vec![(0, present.clone()), (0, present)], |_| Seen, timing, at(now))
             }
-            Absent(visibility) => tracker.update(Vec::new(), |_| visibility, timing, now),
+            Absent(visibility) => tracker.update(Vec::new(), |_| visibility, timing, at(now)),
         };
         let changes: Vec<Change> = reports.iter().map(|(change, _)| *change).collect();
         assert_eq!(changes, Vec::from_iter(expected), "{look:?} at {now}");
@@ -65,7 +69,7 @@ fn a_finding_is_repeated_unless_it_is_only_information() {
         (9 * DAY, Present(Info, 0), None),
     ];
     check(&finding(), TIMING, &steps);
-    let never = Timing { reminder_seconds: None, ..TIMING };
+    let never = Timing { reminder: None, ..TIMING };
     check(&finding(), never, &[(0, Present(Critical, 0), Some(New)), (99 * DAY, Present(Critical, 0), None)]);
 }
 
@@ -106,11 +110,11 @@ fn what_often_passes_has_to_last_and_to_stay_away() {
 fn only_reported_findings_are_open_and_ignored_ones_are_forgotten() {
     let mut tracker = Tracker::default();
     let waiting = Finding { name: "vaults".into(), ..finding().once_it_has_lasted() };
-    tracker.update(vec![(0, finding()), (0, waiting.clone())], |_| Seen, TIMING, 0);
+    tracker.update(vec![(0, finding()), (0, waiting.clone())], |_| Seen, TIMING, at(0));
     assert_eq!(tracker.open().collect::<Vec<_>>(), [&finding()]);
     assert_eq!(tracker.waiting().collect::<Vec<_>>(), [&waiting]);
     tracker.forget(|finding| finding.is_named("chain"));
-    assert!(tracker.update(Vec::new(), |_| Seen, TIMING, 1).is_empty());
+    assert!(tracker.update(Vec::new(), |_| Seen, TIMING, at(1)).is_empty());
 }
 
 #[test]
@@ -133,10 +137,13 @@ fn the_grace_period_counts_from_a_known_start_unless_that_is_later_than_the_firs
 fn what_has_lasted_between_two_looks_is_reported_once() {
     let started_at = |since| finding().once_it_has_lasted().with_start(since);
     let mut tracker = Tracker::default();
-    assert!(!tracker.note_past(&started_at(0), 299, TIMING, 1_000), "it is too short");
-    assert!(tracker.note_past(&started_at(400), 700, TIMING, 1_000));
-    assert!(!tracker.note_past(&started_at(400), 700, TIMING, 1_100), "it is known");
+    assert!(!tracker.note_past(&started_at(0), at(299), TIMING, at(1_000)), "it is too short");
+    assert!(tracker.note_past(&started_at(400), at(700), TIMING, at(1_000)));
+    assert!(!tracker.note_past(&started_at(400), at(700), TIMING, at(1_100)), "it is known");
 
-    assert_eq!(tracker.update(vec![(0, started_at(2_000))], |_| Seen, TIMING, 2_400).len(), 1);
-    assert!(!tracker.note_past(&started_at(2_000), 2_500, TIMING, 2_600), "it was reported while it held");
+    assert_eq!(tracker.update(vec![(0, started_at(2_000))], |_| Seen, TIMING, at(2_400)).len(), 1);
+    assert!(
+        !tracker.note_past(&started_at(2_000), at(2_500), TIMING, at(2_600)),
+        "it was reported while it held"
+    );
 }

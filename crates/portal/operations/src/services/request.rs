@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::setup::{
@@ -172,8 +173,8 @@ impl ServiceRequest {
             replicas: ReplicaOptions {
                 range: self.replicas.as_deref().map(replica_range).transpose()?,
                 requests_per_replica: self.target,
-                lease_secs: self.duration,
-                scale_down_secs: self.idle,
+                lease: self.duration.map(seconds),
+                scale_down: self.idle.map(seconds),
                 ..ReplicaOptions::default()
             },
             money: MoneyOptions {
@@ -245,6 +246,10 @@ impl ServiceRequest {
 impl SnapshotRequest {
     fn options(&self) -> SnapshotOptions {
         let method = self.hook.clone().map(|command| Method::Hook(Hook { command, service: None }));
-        SnapshotOptions { every_secs: self.every, keep: self.keep, method }
+        SnapshotOptions { interval: self.every.map(seconds), keep: self.keep, method }
     }
+}
+
+fn seconds(count: u32) -> Duration {
+    Duration::from_secs(count.into())
 }

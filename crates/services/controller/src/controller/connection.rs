@@ -8,21 +8,20 @@ use iono_client::keeper::LeaseKeeper;
 use iono_client::spending_keys::SpendingKey;
 use iono_client::store::DirectoryStore;
 use iono_client::{Client, DollarRates, Error, ErrorKind, Event, Level, Result};
-use iono_time::MINUTE;
 use parking_lot::Mutex;
 
 use crate::description::Description;
 use crate::folder::Folder;
-use crate::groups;
-use crate::host_renewal::{HOST_RENEWAL_SECS, renew_host_for};
-use crate::orders::{self, Order};
+use crate::host_renewal::{HOST_RENEWAL_TIME, renew_host_for};
+use crate::orders::Order;
 use crate::service_key::key_of;
 use crate::signers::SignerSecret;
+use crate::{groups, orders};
 
 /// A chain that shows the same block for this long has stopped, or its RPC has.
-const MAX_BLOCK_AGE: Duration = Duration::from_secs(5 * MINUTE);
+const MAX_BLOCK_AGE: Duration = Duration::from_mins(5);
 /// How long exchange rates are cached. They are only shown, so they need not be new.
-const DOLLAR_RATES_LIFE: Duration = Duration::from_secs(iono_time::HOUR);
+const DOLLAR_RATES_LIFE: Duration = Duration::from_hours(1);
 
 /// A connection to the market of a service.
 pub(super) struct Connection {
@@ -88,8 +87,8 @@ impl Connection {
     /// Moves the last time of the host's renewal on. A host that is not marked as renewing stays so.
     pub(super) async fn prolong_host(&self) -> Result<()> {
         let Some(host) = self.host().await? else { return Ok(()) };
-        let Some(renewal) = self.client.lease(host.id).renewal().await? else { return Ok(()) };
-        renew_host_for(&self.client, host.id, renewal.period_seconds, HOST_RENEWAL_SECS).await
+        let Some(renewal) = self.client.lease(host.id.0).renewal().await? else { return Ok(()) };
+        renew_host_for(&self.client, host.id, renewal.period_seconds, HOST_RENEWAL_TIME).await
     }
 }
 

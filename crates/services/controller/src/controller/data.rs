@@ -18,12 +18,13 @@ use std::time::{Duration, Instant};
 
 use iono_client::time::format_span;
 use iono_health::{Finding, capitalised};
-use iono_service_rules::health::{self, SNAPSHOT_FAILED};
+use iono_primitives::LeaseId;
+use iono_service_rules::health::SNAPSHOT_FAILED;
 use iono_service_rules::volume_handover::{Activity, LastSnapshot, Member, Roles, Step};
-use iono_service_rules::{self as rules, Action, CloseReason, Health, Phase, Problem};
+use iono_service_rules::{self as rules, Action, CloseReason, Health, Phase, Problem, health};
 use iono_snapshots::declared_volumes;
 use iono_tasks::{Backoff, Retries};
-use iono_time::{HOUR, MINUTE, unix_now};
+use iono_time::{Timestamp, unix_now};
 
 use super::data_steps::{DataOutcome, Holdings};
 use crate::description::{Description, Snapshots};
@@ -33,27 +34,27 @@ use crate::vault;
 /// How long requests get to finish before a stop. All new ones wait meanwhile.
 const DRAIN: Duration = Duration::from_secs(10);
 /// The vault is read this often, to learn of its alarm.
-const READ_PAUSE: Duration = Duration::from_secs(HOUR);
+const READ_PAUSE: Duration = Duration::from_hours(1);
 const READ_RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// The backoff after a failed step. Each attempt may stop the primary, and pays for what it has uploaded.
-const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration::from_secs(HOUR));
+const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration::from_hours(1));
 /// The pause after a failed snapshot lasts so many times as long as the attempt, up to the interval.
 const PAUSE_PER_ATTEMPT_TIME: u32 = 10;
 /// The first snapshot comes early. It saves what the owner has set up, and shows whether the hook works.
-const FIRST_SNAPSHOT_SECS: u64 = 15 * MINUTE;
+const FIRST_SNAPSHOT_DELAY: Duration = Duration::from_mins(15);
 /// A replica that still waits after so many handovers is given up, or its provider could keep the service down.
 const MAX_HANDOVERS: u32 = 3;
 /// The time in which a provider's answers show that a handover has ended.
 const HANDOVER_PAUSE: Duration = Duration::from_secs(15);
 /// The latest snapshot is overdue after two intervals and this time.
-const OVERDUE_MARGIN_SECS: u64 = 15 * MINUTE;
+const OVERDUE_MARGIN: Duration = Duration::from_mins(15);
 
 /// The state of a service's data. At most one job works on it at a time.
 #[derive(Default)]
 pub(super) struct Data {
     members: Vec<Member>,
     /// The members that were there when the vault was first read, and have not been seen waiting for their volumes.
-    inherited: BTreeSet<u64>,
+    inherited: BTreeSet<LeaseId>,
     holdings: Option<Holdings>,
     /// Whether the roles in the holdings were corrected, so that the vault has others.
     is_record_outdated: bool,
@@ -63,8 +64,8 @@ pub(super) struct Data {
     task: Option<Task>,
     setback: Option<Setback>,
     stop: Option<Stop>,
-    /// When the last snapshot of this controller's run ended, in unix seconds.
-    snapshot_ended_at: u64,
+    /// When the last snapshot of this controller's run ended.
+    snapshot_ended_at: Timestamp,
     /// The time of the handovers to the replica that is starting.
     handover_time: Duration,
     handovers: Option<Handovers>,
@@ -75,7 +76,7 @@ pub(super) struct Data {
     /// Whether no snapshot begins, because containers are being replaced.
     are_snapshots_postponed: bool,
     /// The former primary whose successor has taken over with all its data in this run.
-    saved_primary: Option<u64>,
+    saved_primary: Option<LeaseId>,
 }
 
 /// The snapshot before an update in place that replaces a container with a volume.
@@ -98,7 +99,7 @@ struct PartingSnapshot {
 /// The handovers to one replica, whether or not they have succeeded.
 #[derive(Debug, Clone, Copy)]
 struct Handovers {
-    successor: u64,
+    successor: LeaseId,
     count: u32,
     last_ended: Instant,
 }
@@ -125,7 +126,7 @@ struct Setback {
 /// A stop of the primary, from the drain of its requests until it serves again.
 #[derive(Debug, Clone, Copy)]
 struct Stop {
-    primary: u64,
+    primary: LeaseId,
     /// Whether the primary served before the stop. One that was down already has no excuse.
     was_serving: bool,
     began: Instant,
@@ -228,7 +229,7 @@ impl Data {
             (Some(step), None) => {
                 self.setback = None;
                 if matches!(step, Step::Snapshot(_)) {
-                    self.snapshot_ended_at = unix_now();
+                    self.snapshot_ended_at = Timestamp::now();
                     // A snapshot that began before the update was wanted may lack the latest writes, so it does not
                     // count.
                     if matches!(self.update_snapshot, UpdateSnapshot::WantedSince(since) if since <= task.began)
@@ -262,7 +263,7 @@ impl Data {
     }
 
     /// Whether this replica is the primary, nothing reads or stops it, and it has the snapshot that its update needs.
-    pub(super) fn is_ready_for_update(&self, id: u64) -> bool {
+    pub(super) fn is_ready_for_update(&self, id: LeaseId) -> bool {
         let is_left_alone = self.running_step().is_none() && self.open_replica() == Some(id);
         is_left_alone && !self.is_snapshot_awaited()
     }
@@ -283,7 +284,7 @@ impl Data {
     }
 
     /// The only replica that may get requests.
-    pub(super) fn open_replica(&self) -> Option<u64> {
+    pub(super) fn open_replica(&self) -> Option<LeaseId> {
         if self.stop.is_some() || matches!(self.running_step(), Some(Step::HandOver(..))) {
             return None;
         }
@@ -338,14 +339,14 @@ impl Data {
     }
 
     /// Whether a replica that is closed has volumes that nobody needs. Its provider keeps any others for a day.
-    pub(super) fn has_dispensable_volumes(&self, id: u64) -> bool {
+    pub(super) fn has_dispensable_volumes(&self, id: LeaseId) -> bool {
         let was_never_primary = self.primary().is_some_and(|primary| id > primary);
         was_never_primary || self.saved_primary == Some(id)
     }
 
     /// The replicas that wait for the volumes of a primary that serves.
-    pub(super) fn awaited_handovers(&self) -> Vec<u64> {
-        let serves = |id: u64| self.is_excused(id) || self.activity_of(id) == Some(Activity::Serving);
+    pub(super) fn awaited_handovers(&self) -> Vec<LeaseId> {
+        let serves = |id: LeaseId| self.is_excused(id) || self.activity_of(id) == Some(Activity::Serving);
         if !self.primary().is_some_and(serves) {
             return Vec::new();
         }
@@ -366,7 +367,7 @@ impl Data {
     }
 
     /// Whether a replica stands still only because the controller has asked for that.
-    pub(super) fn is_excused(&self, id: u64) -> bool {
+    pub(super) fn is_excused(&self, id: LeaseId) -> bool {
         let is_stopped = self.stop.is_some_and(|stop| stop.primary == id && stop.was_serving);
         is_stopped && self.activity_of(id) == Some(Activity::NotServing)
     }
@@ -381,10 +382,10 @@ impl Data {
         };
         SnapshotStatus {
             vault: vault::name(service),
-            every_secs: settings.every_secs,
+            every_secs: settings.interval.as_secs(),
             latest: latest.map(|latest| latest.name().to_string()),
             taken_at: latest.map(|latest| latest.taken_at),
-            primary: self.primary(),
+            primary: self.primary().map(|id| id.0),
             activity,
             failure: self.failure(),
         }
@@ -401,9 +402,10 @@ impl Data {
             let finding = health::warning(name, "vault_unpaid", text, capitalised(&alarm.remedy));
             findings.push(finding.with_deadline(alarm.deletes_at, unix_now()));
         }
-        let overdue_secs = 2 * settings.every_secs + OVERDUE_MARGIN_SECS;
-        if self.primary().is_some() && self.unsaved_secs() > overdue_secs {
-            let text = format!("No snapshot was stored for more than {}", format_span(overdue_secs));
+        let overdue_after = 2 * settings.interval + OVERDUE_MARGIN;
+        if self.primary().is_some() && self.unsaved_time() > overdue_after {
+            let text =
+                format!("No snapshot was stored for more than {}", format_span(overdue_after.as_secs()));
             findings.push(warning("snapshot_overdue", text));
         }
         if let Some(latest) = &holdings.latest
@@ -467,7 +469,7 @@ impl Data {
         let Some(Member { id, has_run: true, .. }) = self.unrecorded_primary() else { return };
         let Some(holdings) = &mut self.holdings else { return };
         tracing::warn!(
-            lease = id,
+            lease = id.0,
             "the vault's record lacks the replica that has the data, and is corrected"
         );
         holdings.stored.roles = holdings.stored.roles.with_known_primary(id);
@@ -485,7 +487,7 @@ impl Data {
 
     fn next_step(&self, settings: &Snapshots) -> Option<Step> {
         let roles = self.roles().filter(|_| self.vault_failure.is_none())?;
-        let is_scheduled = self.unsaved_secs() >= self.secs_between_snapshots(settings);
+        let is_scheduled = self.unsaved_time() >= self.time_between_snapshots(settings);
         let is_snapshot_due = (is_scheduled || self.is_snapshot_awaited()) && !self.are_snapshots_postponed;
         // A corrected record is stored before any other step, since a later controller would go by the vault's.
         let step = if self.is_record_outdated {
@@ -503,27 +505,29 @@ impl Data {
         {
             return None;
         }
-        let interval = Duration::from_secs(settings.every_secs);
-        let is_paused =
-            |setback: &Setback| setback.step == step && setback.failed_at.elapsed() < setback.pause(interval);
+        let is_paused = |setback: &Setback| {
+            setback.step == step && setback.failed_at.elapsed() < setback.pause(settings.interval)
+        };
         (!self.setback.as_ref().is_some_and(is_paused)).then_some(step)
     }
 
-    fn secs_between_snapshots(&self, settings: &Snapshots) -> u64 {
+    fn time_between_snapshots(&self, settings: &Snapshots) -> Duration {
         match self.saved_lease() {
-            Some(_) => settings.every_secs,
-            None => settings.every_secs.min(FIRST_SNAPSHOT_SECS),
+            Some(_) => settings.interval,
+            None => settings.interval.min(FIRST_SNAPSHOT_DELAY),
         }
     }
 
     /// The time since the vault last had all of the primary's data.
-    fn unsaved_secs(&self) -> u64 {
-        let Some(Holdings { stored, latest, .. }) = &self.holdings else { return 0 };
-        let now = unix_now();
-        let times =
-            [stored.written_at, latest.as_ref().map_or(0, |latest| latest.taken_at), self.snapshot_ended_at];
+    fn unsaved_time(&self) -> Duration {
+        let Some(Holdings { stored, latest, .. }) = &self.holdings else { return Duration::ZERO };
+        let now = Timestamp::now();
+        let taken_at =
+            latest.as_ref().map_or(Timestamp::EPOCH, |latest| Timestamp::from_secs(latest.taken_at));
+        let times = [stored.written_at, taken_at, self.snapshot_ended_at];
         // A clock that was ahead must not put snapshots off.
-        now - times.into_iter().filter(|time| *time <= now).max().unwrap_or(0)
+        let saved_at = times.into_iter().filter(|time| *time <= now).max().unwrap_or(Timestamp::EPOCH);
+        now.saturating_duration_since(saved_at)
     }
 
     fn note_setback(&mut self, step: Step, why: String, attempt_time: Duration) {
@@ -547,18 +551,18 @@ impl Data {
         self.stop.is_some_and(|stop| stop.was_serving)
     }
 
-    fn handovers_to(&self, id: u64) -> Option<Handovers> {
+    fn handovers_to(&self, id: LeaseId) -> Option<Handovers> {
         self.handovers.filter(|handovers| handovers.successor == id)
     }
 
-    pub(super) fn waits_in_vain(&self, id: u64) -> bool {
+    pub(super) fn waits_in_vain(&self, id: LeaseId) -> bool {
         let has_had_all = self.handovers_to(id).is_some_and(|earlier| earlier.count >= MAX_HANDOVERS);
         has_had_all && self.activity_of(id) == Some(Activity::AwaitingRestore)
     }
 
     /// The lease of the latest snapshot.
-    fn saved_lease(&self) -> Option<u64> {
-        Some(self.holdings.as_ref()?.latest.as_ref()?.lease)
+    fn saved_lease(&self) -> Option<LeaseId> {
+        Some(LeaseId(self.holdings.as_ref()?.latest.as_ref()?.lease))
     }
 
     fn running_step(&self) -> Option<Step> {
@@ -569,17 +573,17 @@ impl Data {
         self.holdings.as_ref().map(|holdings| holdings.stored.roles)
     }
 
-    pub(super) fn primary(&self) -> Option<u64> {
+    pub(super) fn primary(&self) -> Option<LeaseId> {
         self.roles()?.primary
     }
 
-    fn activity_of(&self, id: u64) -> Option<Activity> {
+    fn activity_of(&self, id: LeaseId) -> Option<Activity> {
         self.members.iter().find(|member| member.id == id).map(|member| member.activity)
     }
 }
 
 /// The replica that a step stops.
-fn stopped_by(step: Step, settings: &Snapshots) -> Option<u64> {
+fn stopped_by(step: Step, settings: &Snapshots) -> Option<LeaseId> {
     match step {
         Step::Snapshot(primary) if settings.hook.is_none() => Some(primary),
         Step::HandOver(LastSnapshot::Required(primary) | LastSnapshot::Tried(primary), _) => Some(primary),

@@ -12,11 +12,12 @@ use std::time::Duration;
 use iono_client::lease::awaits_restore;
 use iono_client::time::format_timestamp;
 use iono_client::{Client, Error, ErrorKind, Result};
+use iono_primitives::LeaseId;
 use iono_service_rules::volume_handover::{LastSnapshot, Roles, Step};
 use iono_snapshots::{Method, Series, Snapshot, TakeError, restore, take};
 use iono_storage::{Alarm, CredentialAccess, Vault, Writer};
 use iono_tasks::Backoff;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tracing::Instrument as _;
 
 use super::lease_span;
@@ -108,7 +109,7 @@ impl DataJob {
 impl Work {
     /// Takes a snapshot and prunes older ones. Only this step prunes, so older snapshots stay for as long as no primary
     /// serves.
-    async fn snapshot(&mut self, primary: u64) -> Result<()> {
+    async fn snapshot(&mut self, primary: LeaseId) -> Result<()> {
         let method = self.job.settings.hook.clone().map_or(Method::Stop, Method::Hook);
         let taken = self.take(primary, &method).await;
         if taken.is_ok() {
@@ -122,8 +123,8 @@ impl Work {
         Ok(taken?)
     }
 
-    async fn hand_over(&mut self, last: LastSnapshot, successor: u64) -> Result<()> {
-        let lease = self.job.client.lease(successor);
+    async fn hand_over(&mut self, last: LastSnapshot, successor: LeaseId) -> Result<()> {
+        let lease = self.job.client.lease(successor.0);
         // The controller's last question may have been answered before the last handover ended.
         if !awaits_restore(&lease.services().await?) {
             return Ok(());
@@ -135,7 +136,7 @@ impl Work {
             LastSnapshot::Impossible(primary) => Some(primary),
         };
         if let Some(latest) = &self.holdings.latest {
-            tracing::info!(lease = successor, snapshot = %latest.name(), "restoring a snapshot");
+            tracing::info!(lease = successor.0, snapshot = %latest.name(), "restoring a snapshot");
             restore(&self.series, latest, &lease, Arc::new(|_| {})).await?;
         }
         let loss = lost_primary.map(|primary| describe_loss(primary, self.holdings.latest.as_ref()));
@@ -150,13 +151,13 @@ impl Work {
 
     /// Tries to take a last snapshot of a failed primary. Returns whether the volumes could be read. A fault of the
     /// vault or the chain is no reason to give them up.
-    async fn rescue(&mut self, primary: u64) -> Result<bool> {
+    async fn rescue(&mut self, primary: LeaseId) -> Result<bool> {
         let mut retries = RESCUE_RETRY.start();
         loop {
             match self.take_parting(primary).await {
                 Ok(()) => return Ok(true),
                 Err(TakeError::Lease(error)) if error.kind != ErrorKind::Rpc => {
-                    tracing::warn!(lease = primary, error = error.message, "cannot take a last snapshot");
+                    tracing::warn!(lease = primary.0, error = error.message, "cannot take a last snapshot");
                     if error.is_lease_closed() || error.kind == ErrorKind::NotFound || !retries.wait().await {
                         return Ok(false);
                     }
@@ -168,12 +169,12 @@ impl Work {
 
     /// Takes the last snapshot of a handover. It replaces that of a handover that has failed, so that retries do not
     /// push out older snapshots.
-    async fn take_parting(&mut self, primary: u64) -> Result<(), TakeError> {
+    async fn take_parting(&mut self, primary: LeaseId) -> Result<(), TakeError> {
         let before = self
             .holdings
             .latest
             .as_ref()
-            .filter(|latest| latest.lease == primary)
+            .filter(|latest| latest.lease == primary.0)
             .map(|latest| latest.number);
         let outdated = before.filter(|_| before == self.job.parting_snapshot);
         // The new snapshot is stored before the outdated one is removed, so a failure here leaves the latest copy in
@@ -186,22 +187,22 @@ impl Work {
         Ok(())
     }
 
-    async fn take(&mut self, lease: u64, method: &Method) -> Result<(), TakeError> {
-        let taken = Box::pin(take(&self.series, &self.job.client.lease(lease), method, &|_| {})).await?;
-        tracing::info!(lease, snapshot = %taken.name(), bytes = taken.bytes, "a snapshot is stored");
+    async fn take(&mut self, lease: LeaseId, method: &Method) -> Result<(), TakeError> {
+        let taken = Box::pin(take(&self.series, &self.job.client.lease(lease.0), method, &|_| {})).await?;
+        tracing::info!(lease = lease.0, snapshot = %taken.name(), bytes = taken.bytes, "a snapshot is stored");
         self.holdings.latest = Some(taken);
         Ok(())
     }
 
     async fn record(&mut self, roles: Roles) -> Result<()> {
         let before = &self.holdings.stored;
-        let losses = before.losses.after_change(before.roles, roles, unix_now());
+        let losses = before.losses.after_change(before.roles, roles, Timestamp::now());
         self.holdings.stored = StoredRoles::write(&self.series, roles, losses).await?;
         Ok(())
     }
 }
 
-fn describe_loss(primary: u64, latest: Option<&Snapshot>) -> String {
+fn describe_loss(primary: LeaseId, latest: Option<&Snapshot>) -> String {
     let outcome = match latest {
         Some(latest) => {
             let time = format_timestamp(latest.taken_at.saturating_mul(1_000));

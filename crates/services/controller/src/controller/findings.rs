@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_health::Finding;
-use iono_service_rules::health::{self, Vitals};
-use iono_service_rules::{Problem, State as RuleState};
-use iono_time::{DAY, unix_now};
+use iono_service_rules::health::Vitals;
+use iono_service_rules::{Problem, State as RuleState, health};
+use iono_time::{Timestamp, days};
 
 use super::Controller;
 use super::last_lines::with_last_lines;
 use crate::status::{ReplicaStatus, Status};
 
 /// The owner is warned this long before the gateway's certificate ends.
-const CERTIFICATE_WARNING_SECS: u64 = 7 * DAY;
+const CERTIFICATE_WARNING_TIME: Duration = days(7);
 
 /// What the controller knows of the service's health now. `serving` is the number of replicas that get the gateway's
 /// requests.
@@ -64,8 +64,8 @@ fn nothing_serves(controller: &Controller, replicas: &[ReplicaStatus]) -> Option
     let problem =
         |replica: &ReplicaStatus| Some(format!("lease {}: {}", replica.lease, replica.problem.as_ref()?));
     let cause = replicas.iter().find_map(problem);
-    let start_timeout = Duration::from_secs(description.replicas.times.start_secs);
-    controller.outages.finding(&description.name, cause.as_deref(), start_timeout, unix_now())
+    let start_timeout = description.replicas.times.start;
+    controller.outages.finding(&description.name, cause.as_deref(), start_timeout, Timestamp::now())
 }
 
 /// The finding about one of the service's states. `first_end` is when the paid time of the first replica ends.
@@ -77,7 +77,7 @@ fn of_state(controller: &Controller, state: RuleState, first_end: Option<u64>) -
         _ => first_end.filter(|_| state.lets_replicas_run_out()),
     };
     Some(match deadline {
-        Some(deadline) => finding.with_deadline(deadline, view.now()),
+        Some(deadline) => finding.with_deadline(deadline, view.now().as_secs()),
         None => finding,
     })
 }
@@ -129,18 +129,18 @@ fn closed_gateway(controller: &Controller) -> Option<Finding> {
 fn certificate(controller: &Controller) -> Option<Finding> {
     let name = &controller.description.name;
     let certificate = controller.gateway.certificate()?;
-    let now = unix_now();
+    let now = Timestamp::now();
     let text = match (certificate.problem, certificate.not_after) {
         (Some(problem), _) => format!("The gateway's certificate has a problem: {problem}"),
         (None, None) => "The gateway has no certificate yet".to_owned(),
-        (None, Some(end)) if end < now + CERTIFICATE_WARNING_SECS => {
+        (None, Some(end)) if Timestamp::from_secs(end) < now + CERTIFICATE_WARNING_TIME => {
             "The gateway's certificate ends within a week".to_owned()
         }
         (None, Some(_)) => return None,
     };
     let finding = health::warning(name, "certificate", text, health::where_to_look(name));
     Some(match certificate.not_after {
-        Some(end) => finding.with_deadline(end, now),
+        Some(end) => finding.with_deadline(end, now.as_secs()),
         None => finding,
     })
 }

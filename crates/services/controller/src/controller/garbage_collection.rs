@@ -5,25 +5,27 @@ use std::time::Duration;
 
 use iono_client::images::archive_in;
 use iono_client::{Client, ErrorContext as _, ErrorKind, Result};
-use iono_time::{DAY, HOUR, unix_now};
+use iono_primitives::LeaseId;
+use iono_time::{Timestamp, days};
 
 use crate::folder::Folder;
 
 /// A manifest is deleted only after this age. A younger manifest may belong to an order that no view has listed yet.
-const MIN_MANIFEST_AGE_SECS: u64 = HOUR;
+const MIN_MANIFEST_AGE: Duration = Duration::from_hours(1);
 /// An unused image is deleted only after this age. An image arrives before the description that needs it.
-const MIN_IMAGE_AGE: Duration = Duration::from_secs(DAY);
+const MIN_IMAGE_AGE: Duration = days(1);
 
 /// Deletes the old manifests and images, except the manifests of these orders and these own images.
 pub(super) async fn collect(
     client: Client,
     folder: Folder,
-    orders: Vec<u64>,
+    orders: Vec<LeaseId>,
     images: Vec<String>,
 ) -> Result<()> {
     for record in client.store().deployments().await? {
-        let is_old = unix_now().saturating_sub(record.created) > MIN_MANIFEST_AGE_SECS;
-        if is_old && record.order.is_some_and(|order| !orders.contains(&order)) {
+        let is_old = Timestamp::now().saturating_duration_since(Timestamp::from_secs(record.created))
+            > MIN_MANIFEST_AGE;
+        if is_old && record.order.is_some_and(|order| !orders.contains(&LeaseId(order))) {
             client.store().remove_deployment(record.hash).await?;
         }
     }

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::time::{Duration, Instant};
 
+use iono_time::days;
 use tokio::task::{AbortHandle, JoinSet};
 use tracing::{Instrument as _, Span};
 
@@ -82,7 +83,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_job_that_hangs_holds_up_no_other() {
-        let day = Duration::from_secs(iono_time::DAY);
+        let day = days(1);
         let mut jobs = Jobs::default();
         jobs.start("hangs", std::future::pending());
         jobs.start("ends", async { 7 });

@@ -87,7 +87,7 @@ impl Controller {
         }
     }
 
-    pub(super) fn take_last_lines(&mut self, id: u64, lines: Option<String>) {
+    pub(super) fn take_last_lines(&mut self, id: LeaseId, lines: Option<String>) {
         let Some(lines) = lines else { return };
         let wanted = self.releases.wanted().workload.version;
         if self.replicas.get(id).is_some_and(|replica| replica.version() == Some(wanted)) {
@@ -106,8 +106,8 @@ pub(super) fn with_last_lines(reason: String, lines: Option<&str>) -> String {
 }
 
 /// Reads the last lines of a replica's log; `None` without an answer or a line.
-async fn read(api: ApiClient, id: u64, query: LogQuery, masks: &Masks) -> Option<String> {
-    let reading = async { api.logs(LeaseId(id), &query).await?.take(MAX_READ_LINES).try_collect().await };
+async fn read(api: ApiClient, id: LeaseId, query: LogQuery, masks: &Masks) -> Option<String> {
+    let reading = async { api.logs(id, &query).await?.take(MAX_READ_LINES).try_collect().await };
     quote(tokio::time::timeout(READ_TIMEOUT, reading).await.ok()?.ok()?, masks)
 }
 

@@ -5,7 +5,8 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, Bytes, U256};
@@ -20,8 +21,7 @@ use iono_gateway::{ByteStream, Connector};
 use iono_identity::client::LIFETIME;
 use iono_identity::{Domain, IdentityRequest, Pin, UnsignedIdentity};
 use iono_lease_api::{Client as ApiClient, ClientError, ReplicaPort};
-use iono_primitives::{LeaseId, WalletId};
-use iono_time::HOUR;
+use iono_primitives::{LeaseId, ProviderId, WalletId};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -33,7 +33,7 @@ use crate::workload::Target;
 
 /// How often a link gets a new client certificate. A provider ends a connection with its certificate, so a new
 /// connection should have most of that lifetime ahead.
-const CERTIFICATE_RENEWAL: Duration = Duration::from_secs(HOUR);
+const CERTIFICATE_RENEWAL: Duration = Duration::from_hours(1);
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// All that the chain has to tell for a connection to a lease.
@@ -46,9 +46,9 @@ pub(super) struct Route {
 }
 
 impl Route {
-    pub(super) async fn read(connection: &Connection, provider: u32) -> Result<Self> {
+    pub(super) async fn read(connection: &Connection, provider: ProviderId) -> Result<Self> {
         let chain = connection.client.chain();
-        let provider = Provider::load(chain, provider).await?;
+        let provider = Provider::load(chain, provider.0).await?;
         let signer = connection.client.address().await?;
         let access = chain.access().access(U256::from(connection.key.wallet()), signer).call().await;
         let access_nonce =
@@ -97,14 +97,9 @@ pub(super) struct KeptLink {
 }
 
 impl KeptLink {
-    pub(super) fn new(lease: u64, target: &Target) -> Self {
+    pub(super) fn new(lease: LeaseId, target: &Target) -> Self {
         let port = ReplicaPort { service: target.service.clone(), replica: None, port: target.port };
-        let link = Link {
-            lease: LeaseId(lease),
-            port,
-            client: Mutex::new(None),
-            needs_frames: AtomicBool::new(false),
-        };
+        let link = Link { lease, port, client: Mutex::new(None), needs_frames: AtomicBool::new(false) };
         Self { link: Arc::new(link), made: None }
     }
 
@@ -113,7 +108,7 @@ impl KeptLink {
         if self.made.as_ref().is_some_and(|(used, at)| used == route && at.elapsed() < CERTIFICATE_RENEWAL) {
             return;
         }
-        let _span = lease_span(self.link.lease.0).entered();
+        let _span = lease_span(self.link.lease).entered();
         self.made = Some((route.clone(), Instant::now()));
         match route.client(description, secret) {
             Ok(client) => *self.link.client.lock() = Some(client),

@@ -7,10 +7,11 @@ use iono_bindings::IProviderRegistry::ownerOfCall;
 use iono_bindings::profile_flags;
 use iono_client::chain::Chain;
 use iono_client::keeper::{Selection, Workload};
-use iono_client::offers::{self, ANSWER_TIMEOUT};
+use iono_client::offers::ANSWER_TIMEOUT;
 use iono_client::order::{ProviderFilter, SuitableProvider};
-use iono_client::providers::{self, Provider};
-use iono_client::{Error, ErrorKind, OrderOptions, Result};
+use iono_client::providers::Provider;
+use iono_client::{Error, ErrorKind, OrderOptions, Result, offers, providers};
+use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules::{self as rules, Bidders, Eligibility, Placement, Times};
 use rand::seq::{IteratorRandom as _, SliceRandom as _};
 
@@ -40,18 +41,18 @@ pub(super) struct OrderPlan {
     pub(super) times: Times,
     pub(super) placement: Placement,
     /// The providers that have a replica.
-    pub(super) occupied: Vec<u32>,
+    pub(super) occupied: Vec<ProviderId>,
     /// The providers that have a replica and do not answer.
-    pub(super) silent: Vec<u32>,
+    pub(super) silent: Vec<ProviderId>,
     pub(super) claim: B256,
 }
 
 /// An order that is in a block.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlacedOrder {
-    pub(super) id: u64,
+    pub(super) id: LeaseId,
     /// The only provider that may take it, if it is a direct order.
-    pub(super) provider: Option<u32>,
+    pub(super) provider: Option<ProviderId>,
 }
 
 /// Why there is no order. The error is [`ErrorKind::NoMatch`] if no provider could take it.
@@ -80,7 +81,7 @@ pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<Pl
     }
     let manifest = workload.manifest.manifest();
     // Asking a silent provider would delay the replacement of its replica by a timeout.
-    let answering = workload.provider_filter().without(&plan.silent);
+    let answering = workload.provider_filter().without(&numbers(&plan.silent));
     let mut options = OrderOptions {
         price: order_price(key.token().id, plan.release.max_rate, &plan.times),
         providers: answering.unwrap_or(ProviderFilter::Allowed(Vec::new())),
@@ -97,7 +98,9 @@ pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<Pl
         keeper.with_client(&client).rental(Workload::new(manifest, options).selected_by(selection));
     match rental.place().await {
         // The order goes on as one that was interrupted would, so there is only one way to its lease.
-        Ok(order) => Ok(PlacedOrder { id: order.id(), provider: rental.chosen_provider() }),
+        Ok(order) => {
+            Ok(PlacedOrder { id: LeaseId(order.id()), provider: rental.chosen_provider().map(ProviderId) })
+        }
         Err(error) => Err(OrderFailure {
             may_be_mined: matches!(error.kind, ErrorKind::Timeout | ErrorKind::Rpc),
             error,
@@ -116,10 +119,15 @@ async fn choose_bidders(
     }
     let providers = describe(connection.client.chain(), eligible).await?;
     Ok(match plan.placement.bidders(&providers).ok_or_else(|| no_provider(suitable))? {
-        Bidders::Only(ids) => ProviderFilter::Allowed(ids),
+        Bidders::Only(ids) => ProviderFilter::Allowed(numbers(&ids)),
         Bidders::AllBut(ids) if ids.is_empty() => ProviderFilter::Anyone,
-        Bidders::AllBut(ids) => ProviderFilter::Denied(ids),
+        Bidders::AllBut(ids) => ProviderFilter::Denied(numbers(&ids)),
     })
+}
+
+/// The providers as the client takes them.
+fn numbers(providers: &[ProviderId]) -> Vec<u32> {
+    providers.iter().map(|id| id.0).collect()
 }
 
 fn would_bid(provider: &SuitableProvider) -> bool {
@@ -127,30 +135,28 @@ fn would_bid(provider: &SuitableProvider) -> bool {
 }
 
 /// The providers that matter for an order, in a random sequence.
-fn eligibilities(suitable: &[SuitableProvider], plan: &OrderPlan) -> Vec<(u32, Eligibility)> {
+fn eligibilities(suitable: &[SuitableProvider], plan: &OrderPlan) -> Vec<(ProviderId, Eligibility)> {
     let mut all = BTreeMap::new();
     all.extend(plan.occupied.iter().map(|id| (*id, Eligibility::CannotBid)));
     for provider in suitable {
-        all.insert(
-            provider.id,
-            if would_bid(provider) { Eligibility::CanBid } else { Eligibility::CannotBid },
-        );
+        let eligibility = if would_bid(provider) { Eligibility::CanBid } else { Eligibility::CannotBid };
+        all.insert(ProviderId(provider.id), eligibility);
     }
-    all.extend(plan.release.workload.denied.iter().map(|id| (*id, Eligibility::Denied)));
+    all.extend(plan.release.workload.denied.iter().map(|id| (ProviderId(*id), Eligibility::Denied)));
     let mut all = Vec::from_iter(all);
     all.shuffle(&mut rand::rng());
     all
 }
 
 /// The provider at which the controller itself runs, if it is hosted.
-async fn host_provider(connection: &Connection) -> Result<Option<u32>> {
+async fn host_provider(connection: &Connection) -> Result<Option<ProviderId>> {
     Ok(connection.host().await?.as_ref().and_then(Order::provider))
 }
 
 /// Keeps a new replica away from the provider of a hosted controller. The loss of one provider should not take the
 /// controller and a replica at once. So the host's provider gets a replica only when all others have one.
-fn spare_host(providers: &mut [(u32, Eligibility)], host: u32, occupied: &[u32]) {
-    let is_free = |(id, eligibility): &(u32, Eligibility)| {
+fn spare_host(providers: &mut [(ProviderId, Eligibility)], host: ProviderId, occupied: &[ProviderId]) {
+    let is_free = |(id, eligibility): &(ProviderId, Eligibility)| {
         *eligibility == Eligibility::CanBid && *id != host && !occupied.contains(id)
     };
     if providers.iter().any(is_free)
@@ -161,12 +167,15 @@ fn spare_host(providers: &mut [(u32, Eligibility)], host: u32, occupied: &[u32])
 }
 
 /// Adds the owner and the region of each provider.
-async fn describe(chain: &Chain, mut providers: Vec<(u32, Eligibility)>) -> Result<Vec<rules::Provider>> {
+async fn describe(
+    chain: &Chain,
+    mut providers: Vec<(ProviderId, Eligibility)>,
+) -> Result<Vec<rules::Provider>> {
     // The owner may have denied a number that no provider has yet.
     let count = providers::count(chain).await?;
-    providers.retain(|(id, _)| *id <= count);
-    let ids: Vec<u32> = providers.iter().map(|(id, _)| *id).collect();
-    let calls = ids.iter().map(|id| ownerOfCall { id: U256::from(*id) }).collect();
+    providers.retain(|(id, _)| id.0 <= count);
+    let ids: Vec<ProviderId> = providers.iter().map(|(id, _)| *id).collect();
+    let calls = ids.iter().map(|id| ownerOfCall { id: U256::from(id.0) }).collect();
     let owners = chain.view_all(chain.book.provider_registry, calls).await?;
     let profiles = profiles(chain, &ids).await?;
     let described =
@@ -192,10 +201,10 @@ pub(super) async fn reaches_market(connection: &Connection) -> Result<bool> {
     let chain = connection.client.chain();
     let host = host_provider(connection).await?;
     let count = providers::count(chain).await?;
-    let drawn = (1..=count).sample(&mut rand::rng(), DRAWN_PROVIDERS);
+    let drawn = (1..=count).map(ProviderId).sample(&mut rand::rng(), DRAWN_PROVIDERS);
     let mut present = profiles(chain, &drawn).await?;
     let in_market = profile_flags::ACTIVE | profile_flags::STAKED;
-    present.retain(|profile| profile.flags & in_market == in_market && Some(profile.id) != host);
+    present.retain(|profile| profile.flags & in_market == in_market && Some(ProviderId(profile.id)) != host);
     present.shuffle(&mut rand::rng());
     let mut asked = Vec::new();
     for profile in present.iter().take(ASKED_PROVIDERS) {
@@ -210,11 +219,12 @@ mod tests {
 
     #[test]
     fn the_hosts_provider_gets_a_replica_last() {
-        for (occupied, expected) in [(&[][..], Eligibility::Denied), (&[2][..], Eligibility::CanBid)] {
+        let [host, other, full] = [1, 2, 3].map(ProviderId);
+        for (occupied, expected) in [(&[][..], Eligibility::Denied), (&[other][..], Eligibility::CanBid)] {
             let mut providers =
-                [(1, Eligibility::CanBid), (2, Eligibility::CanBid), (3, Eligibility::CannotBid)];
-            spare_host(&mut providers, 1, occupied);
-            assert_eq!(providers[0], (1, expected));
+                [(host, Eligibility::CanBid), (other, Eligibility::CanBid), (full, Eligibility::CannotBid)];
+            spare_host(&mut providers, host, occupied);
+            assert_eq!(providers[0], (host, expected));
         }
     }
 }

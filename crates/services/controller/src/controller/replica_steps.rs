@@ -51,11 +51,11 @@ pub(super) enum Lookup {
 /// Reads the version from the manifest that has the order's hash: from the client's store, or else from the provider.
 pub(super) async fn look_up_version(
     client: &Client,
-    id: u64,
+    id: LeaseId,
     is_running: bool,
     known: &[Workload],
 ) -> Lookup {
-    let lease = client.lease(id);
+    let lease = client.lease(id.0);
     let look_up = async {
         match lease.manifest().await {
             Ok(agreed) => match version_of(&agreed.manifest, known) {
@@ -73,16 +73,16 @@ pub(super) async fn look_up_version(
 /// Has the order decided, and gives its provider the images and the manifest, unless an earlier run has done so.
 pub(super) async fn deliver(
     client: &Client,
-    id: u64,
+    id: LeaseId,
     has_lost_manifest: bool,
     timeout: Duration,
 ) -> Result<()> {
-    let lease = client.lease(id);
+    let lease = client.lease(id.0);
     let hash = lease.manifest().await?.manifest.hash();
     match client.store().deployment(hash).await? {
         Some(mut record) if !record.done => {
             // The run that placed the order may have died before it learnt the number.
-            record.order = Some(id);
+            record.order = Some(id.0);
             // The folder's lock shows that this run is over, even if another process has its id now.
             record.process = None;
             Box::pin(client.resume_records(vec![record], timeout)).await.map(drop)
@@ -93,8 +93,8 @@ pub(super) async fn deliver(
 }
 
 /// Asks a provider about a replica. This is `None` if it does not answer.
-pub(super) async fn ask_provider(api: ApiClient, id: u64) -> Option<ProviderReport> {
-    match tokio::time::timeout(ANSWER_TIMEOUT, api.status(LeaseId(id))).await.ok()? {
+pub(super) async fn ask_provider(api: ApiClient, id: LeaseId) -> Option<ProviderReport> {
+    match tokio::time::timeout(ANSWER_TIMEOUT, api.status(id)).await.ok()? {
         Ok(status) => Some(report_of(&status)),
         // A provider that is behind the chain refuses the lease, but it can be reached.
         Err(ClientError::Refused { .. }) => Some(ProviderReport {

@@ -7,12 +7,12 @@ use iono_bindings::LeaseWords;
 use iono_gateway::{self as gateway, Health as ProbedHealth, ReplicaId};
 use iono_lease_api::{Client as ApiClient, SaltedManifest};
 use iono_manifest::LeaseManifest;
-use iono_primitives::{CloseReason, Rate};
+use iono_primitives::{CloseReason, LeaseId, ProviderId, Rate};
 use iono_service_rules::volume_handover::{Activity, Member};
 use iono_service_rules::{
     self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Rollout, Version,
 };
-use iono_time::{HOUR, MINUTE, machine_unix_now};
+use iono_time::{HOUR, Timestamp, machine_unix_now};
 use serde::{Deserialize, Serialize};
 
 use super::link::{KeptLink, Route};
@@ -27,7 +27,7 @@ use crate::signers::SignerSecret;
 use crate::workload::{Target, UNKNOWN_VERSION};
 
 /// An order that has ended is read for this long, since a reorganisation of the chain could bring it back.
-const WATCH_AFTER_END: Duration = Duration::from_secs(15 * MINUTE);
+const WATCH_AFTER_END: Duration = Duration::from_mins(15);
 /// The rules close a replica of an unknown version, so one lookup that finds no manifest is not enough to call it that.
 const MAX_FRUITLESS_LOOKUPS: u32 = 2;
 
@@ -47,7 +47,7 @@ pub(super) struct Replica {
     /// The replica's order, as the chain has shown it last.
     pub(super) order: Option<Order>,
     /// The provider to which this run has sent the order as a direct order.
-    chosen_provider: Option<u32>,
+    chosen_provider: Option<ProviderId>,
     /// Whether the chosen provider has let the direct order become void.
     is_declined: bool,
     ended_at: Option<Instant>,
@@ -78,7 +78,7 @@ pub(super) struct Replica {
 
 /// The orders of a service that are live, or have ended a short time ago.
 pub(super) struct Replicas {
-    by_id: BTreeMap<u64, Replica>,
+    by_id: BTreeMap<LeaseId, Replica>,
     orders_read: u64,
 }
 
@@ -87,12 +87,12 @@ impl Replica {
         self.facts.identity.as_ref().map(|(version, _)| *version)
     }
 
-    pub(super) fn provider(&self) -> Option<u32> {
+    pub(super) fn provider(&self) -> Option<ProviderId> {
         self.order.as_ref().and_then(Order::provider)
     }
 
     /// The provider of its lease, or the only one that may take its order.
-    pub(super) fn expected_provider(&self) -> Option<u32> {
+    pub(super) fn expected_provider(&self) -> Option<ProviderId> {
         self.provider().or(self.chosen_provider)
     }
 
@@ -243,14 +243,15 @@ impl Replica {
     }
 
     fn lease(&self, words: &LeaseWords, view: &View) -> rules::Lease {
-        let has_notice = view.draining_providers.contains(&words.provider);
+        let has_notice = view.draining_providers.contains(&ProviderId(words.provider));
         let is_rate_allowed = view.key.limits.max_rate.is_none_or(|highest| words.rate() <= highest);
         let hourly_cost = words.rate().extension_cost(0, HOUR, words.decimals, words.payer_fee);
-        let started_at = words.end.saturating_sub(words.duration.into());
+        let ends_at = Timestamp::from_secs(words.end);
+        let started_at = ends_at - Duration::from_secs(words.duration.into());
         rules::Lease {
-            provider: words.provider,
-            age_secs: view.now().saturating_sub(started_at),
-            secs_left: words.end.saturating_sub(view.now()),
+            provider: ProviderId(words.provider),
+            age: view.now().saturating_duration_since(started_at),
+            time_left: ends_at.saturating_duration_since(view.now()),
             // The cost of an hour is rounded down.
             hourly_cost: hourly_cost.saturating_to::<u128>().saturating_add(1),
             can_extend: is_rate_allowed && !has_notice,
@@ -265,7 +266,7 @@ impl Replica {
 }
 
 impl Replicas {
-    pub(super) fn new(saved: BTreeMap<u64, Facts>, orders_read: u64) -> Self {
+    pub(super) fn new(saved: BTreeMap<LeaseId, Facts>, orders_read: u64) -> Self {
         let by_id =
             saved.into_iter().map(|(id, facts)| (id, Replica { facts, ..Replica::default() })).collect();
         Self { by_id, orders_read }
@@ -275,24 +276,24 @@ impl Replicas {
         self.orders_read
     }
 
-    pub(super) fn facts(&self) -> BTreeMap<u64, Facts> {
+    pub(super) fn facts(&self) -> BTreeMap<LeaseId, Facts> {
         self.iter().map(|(id, replica)| (id, replica.facts.clone())).collect()
     }
 
     /// The orders that the next read of the chain has to look at.
-    pub(super) fn watched(&self) -> Vec<u64> {
+    pub(super) fn watched(&self) -> Vec<LeaseId> {
         self.by_id.keys().copied().collect()
     }
 
     /// The replicas that have not ended, with their numbers.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (u64, &Replica)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (LeaseId, &Replica)> {
         self.by_id
             .iter()
             .filter(|(_, replica)| replica.ended_at.is_none())
             .map(|(id, replica)| (*id, replica))
     }
 
-    pub(super) fn get(&self, id: u64) -> Option<&Replica> {
+    pub(super) fn get(&self, id: LeaseId) -> Option<&Replica> {
         self.by_id.get(&id).filter(|replica| replica.ended_at.is_none())
     }
 
@@ -318,7 +319,13 @@ impl Replicas {
 
     /// Takes the result of a lookup of a replica's manifest. `changes` are the [`Replica::manifest_changes`] at the
     /// beginning of the lookup.
-    pub(super) fn note_lookup(&mut self, id: u64, changes: Option<u16>, lookup: Lookup, releases: &Releases) {
+    pub(super) fn note_lookup(
+        &mut self,
+        id: LeaseId,
+        changes: Option<u16>,
+        lookup: Lookup,
+        releases: &Releases,
+    ) {
         let Some(replica) = self.by_id.get_mut(&id) else { return };
         match lookup {
             Lookup::Found(version, manifest) => {
@@ -349,7 +356,7 @@ impl Replicas {
     }
 
     /// The providers that have let a direct order become void since the last call.
-    pub(super) fn take_declines(&mut self) -> Vec<u32> {
+    pub(super) fn take_declines(&mut self) -> Vec<ProviderId> {
         let mut providers = Vec::new();
         for replica in self.by_id.values_mut().filter(|replica| !replica.is_declined) {
             let is_void = replica.order.as_ref().is_some_and(|order| matches!(order.stage, Stage::Void));
@@ -362,7 +369,7 @@ impl Replicas {
     }
 
     /// The providers that have a replica, and do not answer.
-    pub(super) fn silent_providers(&self) -> Vec<u32> {
+    pub(super) fn silent_providers(&self) -> Vec<ProviderId> {
         let silent = self.iter().filter(|(_, replica)| replica.is_provider_silent);
         silent.filter_map(|(_, replica)| replica.provider()).collect()
     }
@@ -373,16 +380,16 @@ impl Replicas {
         running.peek().is_some() && running.all(|(_, replica)| replica.health() == Health::Unreachable)
     }
 
-    pub(super) fn set_route(&mut self, id: u64, route: Route) {
+    pub(super) fn set_route(&mut self, id: LeaseId, route: Route) {
         self.by_id.entry(id).and_modify(|replica| replica.facts.route = Some(route));
     }
 
-    pub(super) fn note_delivered(&mut self, id: u64) {
+    pub(super) fn note_delivered(&mut self, id: LeaseId) {
         self.by_id.entry(id).and_modify(|replica| replica.is_delivered = true);
     }
 
     /// Takes a provider's answer. Returns the problem that it names, if that is new.
-    pub(super) fn note_report(&mut self, id: u64, report: Option<ProviderReport>) -> Option<String> {
+    pub(super) fn note_report(&mut self, id: LeaseId, report: Option<ProviderReport>) -> Option<String> {
         let replica = self.by_id.get_mut(&id)?;
         replica.is_provider_silent = report.is_none();
         if let Some(report) = &report {
@@ -393,13 +400,13 @@ impl Replicas {
         message.filter(|message| Some(message) != earlier.as_ref())
     }
 
-    pub(super) fn note_last_lines(&mut self, id: u64, lines: String) {
+    pub(super) fn note_last_lines(&mut self, id: LeaseId, lines: String) {
         self.by_id.entry(id).and_modify(|replica| replica.last_lines = Some(lines));
     }
 
     pub(super) fn note_health(&mut self, probed: Vec<gateway::ReplicaStatus>) {
         for (id, replica) in &mut self.by_id {
-            replica.probed = probed.iter().find(|probed| probed.id == ReplicaId(*id)).cloned();
+            replica.probed = probed.iter().find(|probed| probed.id == ReplicaId(id.0)).cloned();
             if replica.is_serving() {
                 replica.is_provider_silent = false;
                 replica.last_lines = None;
@@ -410,7 +417,7 @@ impl Replicas {
     }
 
     /// Takes a replica from the gateway, until [`Self::renew_links`] gives it a new link.
-    pub(super) fn drop_link(&mut self, id: u64) {
+    pub(super) fn drop_link(&mut self, id: LeaseId) {
         self.by_id.entry(id).and_modify(|replica| replica.link = None);
     }
 
@@ -429,10 +436,10 @@ impl Replicas {
         }
     }
 
-    pub(super) fn for_gateway(&self, draining: &[u64]) -> Vec<gateway::Replica> {
-        let with_link = |(id, replica): (u64, &Replica)| {
+    pub(super) fn for_gateway(&self, draining: &[LeaseId]) -> Vec<gateway::Replica> {
+        let with_link = |(id, replica): (LeaseId, &Replica)| {
             let (_, target) = replica.facts.identity.as_ref()?;
-            let mut linked = gateway::Replica::new(ReplicaId(id), replica.link.as_ref()?.link.clone());
+            let mut linked = gateway::Replica::new(ReplicaId(id.0), replica.link.as_ref()?.link.clone());
             linked.probe_path = target.health_path.as_ref().and_then(|path| path.parse().ok());
             linked.is_draining = draining.contains(&id);
             Some(linked)
@@ -443,10 +450,10 @@ impl Replicas {
     /// The open orders and leases, as the rules see them. One that could not be looked up yet counts as of the version that
     /// should run, so that it is not closed only because the controller cannot reach it.
     pub(super) fn live(&self, view: &View, usual_version: Version) -> Vec<rules::Replica> {
-        let observe = |(id, replica): (u64, &Replica)| {
+        let observe = |(id, replica): (LeaseId, &Replica)| {
             let phase = match &replica.order.as_ref()?.stage {
                 Stage::Open => replica.chosen_provider.map_or(Phase::Ordered, Phase::Pending),
-                Stage::Pending(words) => Phase::Pending(words.provider),
+                Stage::Pending(words) => Phase::Pending(ProviderId(words.provider)),
                 Stage::Running(words) => Phase::Running(replica.lease(words, view)),
                 Stage::Closed(_) | Stage::Void | Stage::Cancelled => return None,
             };
@@ -458,7 +465,7 @@ impl Replicas {
 
     /// The open orders and leases, as the rules of volume handover see them.
     pub(super) fn members(&self, decision: Option<&Decision>) -> Vec<Member> {
-        let member = |(id, replica): (u64, &Replica)| {
+        let member = |(id, replica): (LeaseId, &Replica)| {
             let mut judged = decision.iter().flat_map(|decision| &decision.status.replicas);
             let state = judged.find(|known| known.id == id).map(|known| known.state);
             let is_abandoned = state == Some(ReplicaState::Closing);
@@ -471,7 +478,7 @@ impl Replicas {
     /// The orders and leases that have ended, as the rules see them. A declined direct order says nothing of the market, so
     /// it causes neither a pause nor a wider choice. The keeper turns to auctions when several are declined.
     pub(super) fn ended(&self) -> Vec<rules::Ended> {
-        let observe = |(id, replica): (&u64, &Replica)| {
+        let observe = |(id, replica): (&LeaseId, &Replica)| {
             let order =
                 replica.order.as_ref().filter(|_| replica.ended_at.is_some() && !replica.is_declined)?;
             let version = replica.version().unwrap_or(UNKNOWN_VERSION);
@@ -487,7 +494,7 @@ fn end_cause(stage: &Stage) -> EndCause {
         Stage::Closed(words) => words,
         _ => return EndCause::Other,
     };
-    let provider = words.provider;
+    let provider = ProviderId(words.provider);
     match words.close_reason() {
         Some(CloseReason::NotConfirmed | CloseReason::ProviderClosed | CloseReason::ProviderLost) => {
             EndCause::Provider(provider)
@@ -529,8 +536,8 @@ mod tests {
     #[test]
     fn an_end_for_abuse_counts_against_the_provider_and_not_the_version() {
         for (reason, expected) in [
-            (CloseReason::PolicyViolation, EndCause::Provider(3)),
-            (CloseReason::CrashLoop, EndCause::Workload(3, Problem::Crashes)),
+            (CloseReason::PolicyViolation, EndCause::Provider(ProviderId(3))),
+            (CloseReason::CrashLoop, EndCause::Workload(ProviderId(3), Problem::Crashes)),
             (CloseReason::TenantClosed, EndCause::Other),
         ] {
             let words = LeaseWords { provider: 3, reason: reason.code(), ..LeaseWords::default() };

@@ -1,9 +1,10 @@
 //! What a controller tells others: its status, its metrics and its readiness.
 
+use iono_primitives::LeaseId;
 use iono_service_rules::health::{Readiness, Vitals};
 use iono_service_rules::{ReplicaState, State as RuleState};
 use iono_telemetry::{Check, Health};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use super::Controller;
 use super::claim::ClaimStatus;
@@ -47,12 +48,12 @@ pub(super) fn status(controller: &Controller, is_hosted: bool) -> Status {
         status.replicas.push(replica_status(controller, id, replica));
     }
     status.funds = view.as_ref().map(|view| FundsStatus::new(&view.token, &view.key, Some(&view.gas)));
-    status.daily_cost = view.as_ref().and_then(|view| view.daily_cost(description.replicas.times.lease_secs));
+    status.daily_cost = view.as_ref().and_then(|view| view.daily_cost(description.replicas.times.lease));
     status.snapshots = description.snapshots.as_ref().map(|settings| controller.data.status(name, settings));
     status
 }
 
-fn replica_status(controller: &Controller, id: u64, replica: &Replica) -> ReplicaStatus {
+fn replica_status(controller: &Controller, id: LeaseId, replica: &Replica) -> ReplicaStatus {
     let decided = controller
         .decision
         .iter()
@@ -65,9 +66,9 @@ fn replica_status(controller: &Controller, id: u64, replica: &Replica) -> Replic
         false => ReplicaState::Ordered,
     };
     let problem = replica.problem().filter(|_| !controller.data.is_excused(id));
-    let now = controller.view.as_ref().map_or_else(unix_now, |view| view.now());
+    let now = controller.view.as_ref().map_or_else(Timestamp::now, |view| view.now());
     ReplicaStatus {
-        lease: id,
+        lease: id.0,
         state: decided.map_or(observed, |decided| decided.state).name().to_owned(),
         version: replica.version().map(version_name),
         in_flight: replica.in_flight(),

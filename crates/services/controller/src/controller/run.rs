@@ -8,14 +8,14 @@ use std::time::{Duration, Instant};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_gateway::Gateway;
 use iono_telemetry::{Process, Shutdown, TelemetryConfig};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tokio::time::MissedTickBehavior;
 
 use super::claim::Claim;
-use super::report::{self, Monitoring};
+use super::report::Monitoring;
 use super::saved::Saved;
 use super::schedule::Job;
-use super::{Controller, findings, note};
+use super::{Controller, findings, note, report};
 use crate::description::{Description, ListenerSettings};
 use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FILE};
 use crate::relocation::Relocation;
@@ -238,7 +238,7 @@ impl Runner {
     fn report(&mut self) {
         let mut status = report::status(&self.controller, self.is_hosted);
         let vitals = findings::vitals(&self.controller, status.serving);
-        self.controller.outages.note(&vitals, unix_now());
+        self.controller.outages.note(&vitals, Timestamp::now());
         findings::add(&self.controller, &vitals, self.serves_only, &mut status);
         status.url = Some(self.listener.url());
         self.monitoring.publish(&status, &vitals);

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::Address;
+use iono_primitives::LeaseId;
 use iono_service_rules::Memory;
 use iono_service_rules::health::Outages;
 use serde::{Deserialize, Serialize};
@@ -25,7 +26,7 @@ pub(super) struct Saved {
     pub(super) releases: Releases,
     /// The number of the group's orders that were looked at. Those of them that still matter are in `replicas`.
     pub(super) orders_read: u64,
-    pub(super) replicas: BTreeMap<u64, Facts>,
+    pub(super) replicas: BTreeMap<LeaseId, Facts>,
     #[serde(default)]
     pub(super) outages: Outages,
     #[serde(default)]

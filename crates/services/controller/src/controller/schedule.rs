@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_primitives::LeaseId;
 use iono_service_rules::{Action, LastOrder, Rollout};
-use iono_time::{DAY, HOUR, MINUTE};
+use iono_time::days;
 use tracing::Span;
 
 use super::claim::ClaimStatus;
@@ -13,9 +14,9 @@ use super::connection::Connection;
 use super::data_steps::{DataJob, DataOutcome};
 use super::jobs::JobKey;
 use super::link::Route;
-use super::order::{self, OrderPlan};
-use super::view::{self, Search};
-use super::{Controller, Ordering, Outcome, garbage_collection, lease_span, replica_steps};
+use super::order::OrderPlan;
+use super::view::Search;
+use super::{Controller, Ordering, Outcome, garbage_collection, lease_span, order, replica_steps, view};
 use crate::workload::{Workload, version_name};
 
 /// The pause between two reads of the chain while an order is on its way.
@@ -40,20 +41,20 @@ const SERVING_QUESTION_PAUSE: Duration = Duration::from_secs(10);
 const LOOKUP_PAUSE: Duration = Duration::from_secs(2);
 /// The pause between two reads of a serving replica's route. It can be long, since a provider announces its next pin
 /// ahead.
-const SERVING_ROUTE_PAUSE: Duration = Duration::from_secs(HOUR);
-const SILENT_ROUTE_PAUSE: Duration = Duration::from_secs(MINUTE / 2);
+const SERVING_ROUTE_PAUSE: Duration = Duration::from_hours(1);
+const SILENT_ROUTE_PAUSE: Duration = Duration::from_secs(30);
 /// The pause between two quotes for an order. A quote reads all providers, and the market's fees seldom change.
-const QUOTE_PAUSE: Duration = Duration::from_secs(6 * HOUR);
-const GARBAGE_COLLECTION_PAUSE: Duration = Duration::from_secs(HOUR);
+const QUOTE_PAUSE: Duration = Duration::from_hours(6);
+const GARBAGE_COLLECTION_PAUSE: Duration = Duration::from_hours(1);
 /// The pause between two attempts to prolong a host's renewal. The last time of a host's renewal is weeks ahead, so
 /// many attempts may fail.
-const PROLONG_PAUSE: Duration = Duration::from_secs(6 * HOUR);
+const PROLONG_PAUSE: Duration = Duration::from_hours(6);
 /// A replica that is extended is expected to run this much longer, which decides whether a lower rate is worth its gas.
-const EXPECTED_LIFE_SECS: u64 = 3 * DAY;
+const EXPECTED_LIFE: Duration = days(3);
 /// How long a provider's answer shows that the controller's link works.
 pub(super) const MARKET_ANSWER_LIFE: Duration = Duration::from_secs(30);
 
-/// A slow step that runs beside the controller's loop. Except in `Quote`, the number is that of a replica's lease.
+/// A slow step that runs beside the controller's loop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Job {
     Connect,
@@ -68,15 +69,15 @@ pub(super) enum Job {
     CollectGarbage,
     ProlongHost,
     Data,
-    LookUp(u64),
-    Route(u64),
-    Deliver(u64),
-    Ask(u64),
-    ReadLog(u64),
-    Extend(u64),
-    Update(u64),
-    SendManifest(u64),
-    Close(u64),
+    LookUp(LeaseId),
+    Route(LeaseId),
+    Deliver(LeaseId),
+    Ask(LeaseId),
+    ReadLog(LeaseId),
+    Extend(LeaseId),
+    Update(LeaseId),
+    SendManifest(LeaseId),
+    Close(LeaseId),
 }
 
 impl JobKey for Job {
@@ -99,7 +100,7 @@ impl JobKey for Job {
 impl Job {
     /// Whether the job may go on. `live` are the replicas that have not ended, and `watched` also those that have just
     /// ended.
-    fn is_wanted(self, holds_claim: bool, live: &[u64], watched: &[u64]) -> bool {
+    fn is_wanted(self, holds_claim: bool, live: &[LeaseId], watched: &[LeaseId]) -> bool {
         match self {
             Self::Deliver(id) | Self::Update(id) | Self::SendManifest(id) => {
                 holds_claim && live.contains(&id)
@@ -126,24 +127,27 @@ impl Controller {
                         continue;
                     }
                     let _span = lease_span(replica).entered();
-                    tracing::info!(lease = replica, "closing a replica, because {}", reason.describe());
+                    tracing::info!(lease = replica.0, "closing a replica, because {}", reason.describe());
                     count("close");
                     let deletes_volumes = self.data.has_dispensable_volumes(replica);
                     self.jobs.start(Job::Close(replica), async move {
-                        let ended = client.order(replica).end().await;
+                        let ended = client.order(replica.0).end().await;
                         if deletes_volumes && matches!(ended, Ok(Some(_))) {
-                            client.lease(replica).delete_volumes().await;
+                            client.lease(replica.0).delete_volumes().await;
                         }
                         Outcome::Changed(replica, ended.map(drop))
                     });
                 }
-                Action::Extend { replica, secs } if self.jobs.is_due(Job::Extend(replica), RETRY_PAUSE) => {
+                Action::Extend { replica, duration }
+                    if self.jobs.is_due(Job::Extend(replica), RETRY_PAUSE) =>
+                {
                     let _span = lease_span(replica).entered();
-                    tracing::info!(lease = replica, secs, "extending a replica");
+                    tracing::info!(lease = replica.0, secs = duration.as_secs(), "extending a replica");
                     count("extend");
-                    let secs = u32::try_from(secs).unwrap_or(u32::MAX);
+                    let secs = u32::try_from(duration.as_secs()).unwrap_or(u32::MAX);
                     let extend = async move {
-                        let extended = client.lease(replica).extend_expecting(secs, EXPECTED_LIFE_SECS).await;
+                        let extended =
+                            client.lease(replica.0).extend_expecting(secs, EXPECTED_LIFE.as_secs()).await;
                         Outcome::Changed(replica, extended.map(drop))
                     };
                     self.jobs.start(Job::Extend(replica), extend);
@@ -180,7 +184,7 @@ impl Controller {
     /// Starts what no decision has to ask for, and ends the jobs of replicas that have ended.
     pub(super) fn schedule(&mut self) {
         let is_ours = self.claim.standing() == ClaimStatus::Ours;
-        let live: Vec<u64> = self.replicas.iter().map(|(id, _)| id).collect();
+        let live: Vec<LeaseId> = self.replicas.iter().map(|(id, _)| id).collect();
         let watched = self.replicas.watched();
         self.jobs.retain(|job| job.is_wanted(is_ours, &live, &watched));
         self.ask_providers();
@@ -256,8 +260,7 @@ impl Controller {
         } else if is_any_silent || !is_ours || self.view.is_none() {
             WATCHFUL_READ_PAUSE
         } else {
-            IDLE_READ_PAUSE
-                .min(Duration::from_secs(self.description.replicas.times.lease_secs) / MIN_READS_PER_LEASE)
+            IDLE_READ_PAUSE.min(self.description.replicas.times.lease / MIN_READS_PER_LEASE)
         }
     }
 
@@ -321,7 +324,7 @@ impl Controller {
 
     fn schedule_for_replicas(&mut self, connection: &Arc<Connection>) {
         let is_ours = self.claim.standing() == ClaimStatus::Ours;
-        let start_timeout = Duration::from_secs(self.description.replicas.times.start_secs);
+        let start_timeout = self.description.replicas.times.start;
         let has_volumes = self.description.snapshots.is_some();
         for (id, replica) in self.replicas.iter() {
             // Only the manifest of a replica with volumes changes.
@@ -410,7 +413,8 @@ mod tests {
 
     #[test]
     fn only_its_close_outlasts_a_replica() {
-        let jobs = [Job::Close(7), Job::Extend(7), Job::Update(7), Job::Close(6)];
-        assert_eq!(jobs.map(|job| job.is_wanted(true, &[], &[7])), [true, false, false, false]);
+        let [forgotten, ended] = [6, 7].map(LeaseId);
+        let jobs = [Job::Close(ended), Job::Extend(ended), Job::Update(ended), Job::Close(forgotten)];
+        assert_eq!(jobs.map(|job| job.is_wanted(true, &[], &[ended])), [true, false, false, false]);
     }
 }

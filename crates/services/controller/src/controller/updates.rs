@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use iono_client::time::format_span;
 use iono_client::{ErrorKind, Result};
+use iono_primitives::LeaseId;
 use iono_service_rules::{self as rules, Action, Decision, Phase, ReplicaState, Trial, Version};
 
 use super::connection::Connection;
@@ -27,10 +28,10 @@ const SEND_PAUSE: Duration = Duration::from_secs(2);
 
 /// The failures to agree on a version for a lease, since the description has last changed.
 #[derive(Default)]
-pub(super) struct Refusals(Vec<(u64, Version)>);
+pub(super) struct Refusals(Vec<(LeaseId, Version)>);
 
 impl Refusals {
-    fn is_final(&self, lease: u64, version: Version) -> bool {
+    fn is_final(&self, lease: LeaseId, version: Version) -> bool {
         self.0.iter().filter(|refusal| **refusal == (lease, version)).count() >= MAX_REFUSALS
     }
 }
@@ -46,12 +47,12 @@ impl Controller {
         // The provider was chosen under the earlier conditions. If the owner has changed them, or no longer admits this
         // provider, the data has to move to a new lease.
         let may_stay = wanted.manifest.placement == fallback.workload.manifest.placement
-            && wanted.admits(lease.provider);
+            && wanted.admits(lease.provider.0);
         lease.takes_wanted = may_stay && self.takes(id, wanted);
         lease.takes_fallback = self.takes(id, &fallback.workload);
     }
 
-    fn takes(&self, id: u64, workload: &Workload) -> bool {
+    fn takes(&self, id: LeaseId, workload: &Workload) -> bool {
         let Some(replica) = self.replicas.get(id) else { return false };
         let has_data = self.data.primary().is_none_or(|primary| primary == id);
         // A controller that has just started must not move the data only because it has not read the manifest yet.
@@ -63,7 +64,7 @@ impl Controller {
     }
 
     /// Starts to agree on a version, once the data is ready for that.
-    pub(super) fn stage_update(&mut self, connection: &Arc<Connection>, id: u64, version: Version) {
+    pub(super) fn stage_update(&mut self, connection: &Arc<Connection>, id: LeaseId, version: Version) {
         let Some(replica) = self.replicas.get(id) else { return };
         let (Some(running), Some(rate)) = (replica.agreed_manifest(), replica.rate()) else { return };
         // The way back waits for no snapshot, since the failed version may never serve for one.
@@ -76,7 +77,7 @@ impl Controller {
             return;
         }
         let _span = lease_span(id).entered();
-        tracing::info!(lease = id, version = version_name(version), "updating a replica in place");
+        tracing::info!(lease = id.0, version = version_name(version), "updating a replica in place");
         count("update");
         if !self.releases.is_way_back(version) {
             // The stop for a snapshot is no failure of the new version.
@@ -86,31 +87,34 @@ impl Controller {
         let manifest = in_place::manifest_for(&release.workload, running);
         let max_rate = in_place::max_rate(running, manifest.manifest(), rate).min(release.max_rate);
         let price = order_price(connection.key.token().id, max_rate, &self.description.replicas.times);
-        let lease = connection.client.lease(id);
+        let lease = connection.client.lease(id.0);
         self.jobs.start(Job::Update(id), async move {
             Outcome::Staged(id, version, lease.stage_update(&manifest, price.max_rate.as_deref()).await)
         });
     }
 
-    pub(super) fn take_staged_update(&mut self, id: u64, version: Version, staged: Result<()>) {
+    pub(super) fn take_staged_update(&mut self, id: LeaseId, version: Version, staged: Result<()>) {
         // The silence of the chain says nothing about the lease.
         if staged.as_ref().is_err_and(|error| !matches!(error.kind, ErrorKind::Rpc | ErrorKind::Timeout)) {
             self.refusals.0.push((id, version));
         }
         if self.refusals.is_final(id, version) {
-            tracing::warn!(lease = id, "the lease does not take this version, so its data moves to another");
+            tracing::warn!(
+                lease = id.0,
+                "the lease does not take this version, so its data moves to another"
+            );
         }
         note(&mut self.causes.change, staged);
         self.changes += 1;
     }
 
-    pub(super) fn send_manifest(&mut self, connection: &Arc<Connection>, id: u64) {
+    pub(super) fn send_manifest(&mut self, connection: &Arc<Connection>, id: LeaseId) {
         if !self.jobs.is_due(Job::SendManifest(id), SEND_PAUSE) {
             return;
         }
         let _span = lease_span(id).entered();
-        tracing::info!(lease = id, "replacing the containers that have changed; requests wait");
-        let lease = connection.client.lease(id);
+        tracing::info!(lease = id.0, "replacing the containers that have changed; requests wait");
+        let lease = connection.client.lease(id.0);
         self.jobs.start(Job::SendManifest(id), async move {
             Outcome::Delivered(id, Box::pin(lease.send_manifest(None)).await.map(drop))
         });
@@ -125,7 +129,7 @@ impl Controller {
         let needs_snapshot = pending.is_some_and(|(id, version)| self.needs_snapshot(id, version));
         self.data.want_snapshot_for_update(needs_snapshot);
 
-        let is_under_way = |(id, replica): (u64, &Replica)| {
+        let is_under_way = |(id, replica): (LeaseId, &Replica)| {
             // The rules learn of an update only when the chain and its manifest have been read again.
             let is_unread = !self.is_view_current() || replica.has_unread_manifest();
             let is_staged = self.jobs.is_running(Job::Update(id)) || is_unread;
@@ -135,7 +139,7 @@ impl Controller {
         self.data.postpone_snapshots(is_any_under_way);
     }
 
-    fn needs_snapshot(&self, id: u64, version: Version) -> bool {
+    fn needs_snapshot(&self, id: LeaseId, version: Version) -> bool {
         let next = &self.releases.of(version).workload.manifest.lease;
         let running = self.replicas.get(id).and_then(Replica::agreed_manifest);
         !self.releases.is_way_back(version)
@@ -151,7 +155,7 @@ impl Controller {
         let wanted = Some(self.releases.wanted().workload.version);
         let failed = self.replicas.iter().find(|(_, replica)| replica.version() == wanted);
         let detail = failed.and_then(|(_, replica)| replica.problem());
-        let time = format_span(self.description.replicas.times.update_secs());
+        let time = format_span(self.description.replicas.times.update().as_secs());
         self.causes.workload.reason = Some(format!(
             "it has not served within {time}, which a longer --grace extends{}",
             detail.map(|detail| format!(": {detail}")).unwrap_or_default()
@@ -159,16 +163,16 @@ impl Controller {
     }
 
     /// Whether the last decision has called a replica updating.
-    pub(super) fn is_updating(&self, id: u64) -> bool {
+    pub(super) fn is_updating(&self, id: LeaseId) -> bool {
         self.decision.as_ref().is_some_and(|decision| is_updating(decision, id))
     }
 
     /// Has the gateway forget its connections to the old containers of a replica, and what their probes have shown.
-    pub(super) fn reconnect_after_update(&mut self, id: u64) {
+    pub(super) fn reconnect_after_update(&mut self, id: LeaseId) {
         // Before an update has begun, the report is a late one about the containers that serve.
         let has_begun = self.is_updating(id) && self.decision.as_ref().and_then(pending_update).is_none();
         if has_begun || self.replicas.get(id).is_some_and(Replica::has_outdated_link) {
-            tracing::info!(lease = id, "the containers of the update have started");
+            tracing::info!(lease = id.0, "the containers of the update have started");
             self.replicas.drop_link(id);
             self.route_requests();
         }
@@ -176,13 +180,13 @@ impl Controller {
 }
 
 /// The update on which the chain has yet to agree.
-fn pending_update(decision: &Decision) -> Option<(u64, Version)> {
+fn pending_update(decision: &Decision) -> Option<(LeaseId, Version)> {
     decision.actions.iter().find_map(|action| match *action {
         Action::Update { replica, version } => Some((replica, version)),
         _ => None,
     })
 }
 
-fn is_updating(decision: &Decision, id: u64) -> bool {
+fn is_updating(decision: &Decision, id: LeaseId) -> bool {
     decision.status.replicas.iter().any(|replica| replica.id == id && replica.state == ReplicaState::Updating)
 }

@@ -11,11 +11,14 @@ use iono_client::chain::{Chain, GasCosts, GasUse};
 use iono_client::spending_keys::{GasBalance, KeyState};
 use iono_client::token::Token;
 use iono_client::{DollarRates, Error, ErrorKind, Result};
+use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules as rules;
+use iono_time::Timestamp;
 
 use super::connection::Connection;
 use crate::daily_cost::{DailyCost, daily_rent, extension_gas};
-use crate::orders::{self, Order, Stage};
+use crate::orders;
+use crate::orders::{Order, Stage};
 
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// A reorganisation of the chain may have replaced the last orders of a group, so this many are listed again.
@@ -26,7 +29,7 @@ const TRANSACTION_GAS: GasUse = GasUse { transactions: 1, gas: 180_000, new_slot
 /// What a read has to look for.
 pub(super) struct Search {
     /// The orders that are known to matter.
-    pub(super) ids: Vec<u64>,
+    pub(super) ids: Vec<LeaseId>,
     /// The number of the group's orders that were looked at before.
     pub(super) orders_read: u64,
     pub(super) signer: Address,
@@ -34,8 +37,8 @@ pub(super) struct Search {
 
 /// A service on the chain at one moment.
 pub(super) struct View {
-    /// The time of the newest block in unix seconds.
-    block_time: u64,
+    /// The time of the newest block.
+    block_time: Timestamp,
     read_at: Instant,
     pub(super) claim: B256,
     pub(super) key: KeyState,
@@ -47,28 +50,29 @@ pub(super) struct View {
     /// The number of all orders of the group.
     pub(super) order_count: u64,
     /// The orders that were searched for.
-    pub(super) searched: Vec<u64>,
+    pub(super) searched: Vec<LeaseId>,
     /// The searched orders that exist, and the group's new ones.
     pub(super) orders: Vec<Order>,
     /// The providers of these orders that have announced maintenance.
-    pub(super) draining_providers: BTreeSet<u32>,
+    pub(super) draining_providers: BTreeSet<ProviderId>,
 }
 
 impl View {
-    /// The chain's time in unix seconds. Leases end by it, whatever this machine's clock says.
-    pub(super) fn now(&self) -> u64 {
-        self.block_time + self.read_at.elapsed().as_secs()
+    /// The chain's time. Leases end by it, whatever this machine's clock says.
+    pub(super) fn now(&self) -> Timestamp {
+        self.block_time + self.read_at.elapsed()
     }
 
     pub(super) fn key_state(&self, signer: Address) -> rules::KeyState {
         if self.key.signer != Some(signer) {
             return rules::KeyState::Revoked;
         }
-        if self.key.has_expired(self.now()) {
+        if self.key.has_expired(self.now().as_secs()) {
             return rules::KeyState::Expired;
         }
-        let secs_left = self.key.limits.expires_at.map_or(u64::MAX, |at| at.saturating_sub(self.now()));
-        rules::KeyState::Valid { secs_left }
+        let expires_at = self.key.limits.expires_at.map(Timestamp::from_secs);
+        let time_left = expires_at.map_or(Duration::MAX, |at| at.saturating_duration_since(self.now()));
+        rules::KeyState::Valid { time_left }
     }
 
     /// Whether the signer has both the right and the gas for a transaction.
@@ -81,15 +85,15 @@ impl View {
         self.gas.pays_for(self.gas_costs, TRANSACTION_GAS)
     }
 
-    /// What the running replicas cost, if each extension adds `lease_secs`.
-    pub(super) fn daily_cost(&self, lease_secs: u64) -> Option<DailyCost> {
+    /// What the running replicas cost, if each extension adds `extension`.
+    pub(super) fn daily_cost(&self, extension: Duration) -> Option<DailyCost> {
         let rates = self.dollar_rates.as_ref()?;
         let rent_of = |order: &Order| match &order.stage {
             Stage::Running(lease) if order.is_live(self.now()) => Some(daily_rent(lease)),
             _ => None,
         };
         let rents: Vec<U256> = self.orders.iter().filter_map(rent_of).collect();
-        let gas = self.gas.cost_of(self.gas_costs, extension_gas(rents.len() as u64, lease_secs, 1));
+        let gas = self.gas.cost_of(self.gas_costs, extension_gas(rents.len() as u64, extension, 1));
         let rent = rates.of(&self.token, rents.iter().sum());
         Some(DailyCost::new(rent, rates.of_gas(gas)))
     }
@@ -120,14 +124,14 @@ async fn read_all(connection: &Connection, search: Search) -> Result<View> {
         chain.gas_costs()
     )?;
 
-    let mut ids = BTreeSet::from_iter(search.ids.iter().copied());
+    let mut ids = BTreeSet::from_iter(search.ids.iter().map(|id| id.0));
     if listed.order_count != search.orders_read {
         let first = listed.order_count.min(search.orders_read).saturating_sub(RELISTED_ORDERS);
         ids.extend(key.orders_of(*group, first).await?);
     }
     let orders = orders::read(chain, key.wallet(), &Vec::from_iter(ids)).await?;
     Ok(View {
-        block_time,
+        block_time: Timestamp::from_secs(block_time),
         read_at,
         claim: listed.controller,
         key: state,
@@ -142,16 +146,16 @@ async fn read_all(connection: &Connection, search: Search) -> Result<View> {
     })
 }
 
-async fn draining_providers(chain: &Chain, orders: &[Order]) -> Result<BTreeSet<u32>> {
-    let providers: BTreeSet<u32> =
+async fn draining_providers(chain: &Chain, orders: &[Order]) -> Result<BTreeSet<ProviderId>> {
+    let providers: BTreeSet<ProviderId> =
         orders.iter().filter(|order| order.is_open()).filter_map(Order::provider).collect();
     let profiles = profiles(chain, &Vec::from_iter(providers)).await?;
     let draining = profiles.iter().filter(|profile| profile.flags & profile_flags::DRAINING != 0);
-    Ok(draining.map(|profile| profile.id).collect())
+    Ok(draining.map(|profile| ProviderId(profile.id)).collect())
 }
 
-pub(super) async fn profiles(chain: &Chain, providers: &[u32]) -> Result<Vec<ProfileWord>> {
-    let calls = providers.iter().map(|id| profileCall { id: U256::from(*id) }).collect();
+pub(super) async fn profiles(chain: &Chain, providers: &[ProviderId]) -> Result<Vec<ProfileWord>> {
+    let calls = providers.iter().map(|id| profileCall { id: U256::from(id.0) }).collect();
     let words = chain.view_all(chain.book.provider_registry, calls).await?;
     Ok(words.into_iter().map(|word| ProfileWord::read([word])).collect())
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
+use std::time::Duration;
 
 use iono_client::time::format_span;
 use iono_manifest::Service;
@@ -39,8 +40,8 @@ impl Differences {
         self.value(what, or_none(before), or_none(after));
     }
 
-    fn time(&mut self, what: &str, before_secs: u64, after_secs: u64) {
-        self.value(what, format_span(before_secs), format_span(after_secs));
+    fn time(&mut self, what: &str, before: Duration, after: Duration) {
+        self.value(what, format_span(before.as_secs()), format_span(after.as_secs()));
     }
 
     /// Tells of a change without its values, for what may have a secret or is too long for a line.
@@ -146,48 +147,32 @@ impl Differences {
             |Replicas { min, max, .. }| if min == max { min.to_string() } else { format!("{min}-{max}") };
         self.value("--replicas", range(before), range(after));
         self.value("--target", before.requests_per_replica, after.requests_per_replica);
-        let Times {
-            lease_secs,
-            grace_secs,
-            start_secs,
-            abandon_secs,
-            drain_secs,
-            scale_up_secs,
-            scale_down_secs,
-        } = after.times;
-        self.time("--duration", before.times.lease_secs, lease_secs);
-        self.time("--grace", before.times.grace_secs, grace_secs);
-        self.time("--start-timeout", before.times.start_secs, start_secs);
-        self.time("--abandon", before.times.abandon_secs, abandon_secs);
-        self.time("--drain", before.times.drain_secs, drain_secs);
-        self.time("--scale-up-after", before.times.scale_up_secs, scale_up_secs);
-        self.time("--idle", before.times.scale_down_secs, scale_down_secs);
+        let Times { lease, grace, start, abandon, drain, scale_up, scale_down } = after.times;
+        self.time("--duration", before.times.lease, lease);
+        self.time("--grace", before.times.grace, grace);
+        self.time("--start-timeout", before.times.start, start);
+        self.time("--abandon", before.times.abandon, abandon);
+        self.time("--drain", before.times.drain, drain);
+        self.time("--scale-up-after", before.times.scale_up, scale_up);
+        self.time("--idle", before.times.scale_down, scale_down);
     }
 
     fn listener(&mut self, before: &ListenerSettings, after: &ListenerSettings) {
-        let ListenerSettings {
-            listen,
-            domain,
-            https,
-            public_url,
-            api_keys,
-            max_wait_secs,
-            max_waiting,
-            metrics,
-        } = after;
+        let ListenerSettings { listen, domain, https, public_url, api_keys, max_wait, max_waiting, metrics } =
+            after;
         self.value("--listen", before.listen, listen);
         self.optional("--domain", before.domain.as_ref(), domain.as_ref());
         self.hidden("the settings of HTTPS", &before.https, https);
         self.optional("the public address", before.public_url.as_ref(), public_url.as_ref());
         self.value("--api-key", before.api_keys.is_some(), api_keys.is_some());
-        self.time("--max-wait", before.max_wait_secs, *max_wait_secs);
+        self.time("--max-wait", before.max_wait, *max_wait);
         self.value("--max-waiting", before.max_waiting, max_waiting);
         self.optional("--metrics", before.metrics, *metrics);
     }
 
     fn snapshots(&mut self, before: &Snapshots, after: &Snapshots) {
-        let Snapshots { every_secs, keep, hook, credential: _ } = after;
-        self.time("--snapshot-every", before.every_secs, *every_secs);
+        let Snapshots { interval, keep, hook, credential: _ } = after;
+        self.time("--snapshot-every", before.interval, *interval);
         self.value("--snapshot-keep", before.keep, keep);
         self.hidden("--hook", &before.hook, hook);
     }

@@ -1,5 +1,7 @@
 //! Makes a service's description from the owner's options and the description before it.
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use iono_client::market::Quote;
 use iono_client::order::ListedPrice;
@@ -7,7 +9,6 @@ use iono_client::{Client, Error, ErrorKind, Manifest, Result};
 use iono_manifest::MAX_DURATION;
 use iono_primitives::Rate;
 use iono_service_rules::{State as RuleState, Times};
-use iono_time::MINUTE;
 
 use super::payer::Payer;
 use super::request::{ReplicaOptions, Request};
@@ -23,7 +24,7 @@ use crate::workload::Workload;
 const DEFAULT_REQUESTS_PER_REPLICA: u32 = 4;
 /// Shortest duration of a replica's lease. A lease is extended when half of it is left, and that has to leave time for
 /// the transaction.
-const MIN_LEASE_SECS: u64 = MINUTE;
+const MIN_LEASE_TIME: Duration = Duration::from_mins(1);
 /// The label of the API key that a service starts with.
 const FIRST_KEY_LABEL: &str = "first";
 
@@ -85,13 +86,10 @@ impl Draft {
         if needs_api_key && listener.api_keys.is_none() {
             api_key = Some(listener.add_api_key(FIRST_KEY_LABEL)?);
         }
-        let mut replicas = replicas(
-            &request.replicas,
-            previous.map(|previous| previous.replicas),
-            workload.ready_within_secs(),
-        )?;
-        if snapshots.is_some() && previous.is_none() && request.replicas.abandon_secs.is_none() {
-            replicas.times.abandon_secs = snapshots::DEFAULT_ABANDON_SECS.max(replicas.times.grace_secs);
+        let mut replicas =
+            replicas(&request.replicas, previous.map(|previous| previous.replicas), workload.ready_within())?;
+        if snapshots.is_some() && previous.is_none() && request.replicas.abandon.is_none() {
+            replicas.times.abandon = snapshots::DEFAULT_ABANDON_TIME.max(replicas.times.grace);
         }
         let found_replicas = if previous.is_none() { payer.replica_count().await? } else { 0 };
         // The default of one replica would close healthy ones of a service whose folder is elsewhere.
@@ -205,7 +203,7 @@ fn require_same_service(
 fn replicas(
     options: &ReplicaOptions,
     previous: Option<Replicas>,
-    ready_within_secs: u64,
+    ready_within: Duration,
 ) -> Result<Replicas> {
     let first = Replicas {
         min: 1,
@@ -214,24 +212,23 @@ fn replicas(
         times: Times::default(),
     };
     let before = previous.unwrap_or(first);
-    let secs = |option: Option<u32>, before: u64| option.map_or(before, u64::from);
     // Only the owner's option may give a replica less time than its manifest does.
-    let usual_start_secs = match previous {
-        Some(previous) if previous.times.start_secs < first.times.start_secs => previous.times.start_secs,
-        _ => before.times.start_secs.max(ready_within_secs),
+    let usual_start = match previous {
+        Some(previous) if previous.times.start < first.times.start => previous.times.start,
+        _ => before.times.start.max(ready_within),
     };
-    let grace_secs = secs(options.grace_secs, before.times.grace_secs);
+    let grace = options.grace.unwrap_or(before.times.grace);
     let times = Times {
-        lease_secs: secs(options.lease_secs, before.times.lease_secs),
-        grace_secs,
-        start_secs: secs(options.start_secs, usual_start_secs),
-        abandon_secs: secs(options.abandon_secs, before.times.abandon_secs).max(grace_secs),
-        drain_secs: secs(options.drain_secs, before.times.drain_secs),
-        scale_up_secs: secs(options.scale_up_secs, before.times.scale_up_secs),
-        scale_down_secs: secs(options.scale_down_secs, before.times.scale_down_secs),
+        lease: options.lease.unwrap_or(before.times.lease),
+        grace,
+        start: options.start.unwrap_or(usual_start),
+        abandon: options.abandon.unwrap_or(before.times.abandon).max(grace),
+        drain: options.drain.unwrap_or(before.times.drain),
+        scale_up: options.scale_up.unwrap_or(before.times.scale_up),
+        scale_down: options.scale_down.unwrap_or(before.times.scale_down),
     };
     // With an extension, a lease is paid for one and a half durations.
-    if times.lease_secs < MIN_LEASE_SECS || times.lease_secs > u64::from(MAX_DURATION) / 2 {
+    if times.lease < MIN_LEASE_TIME || times.lease > Duration::from_secs(MAX_DURATION.into()) / 2 {
         return Err(Error::new(ErrorKind::Usage, "--duration is at least a minute, and at most 90 days"));
     }
     Ok(Replicas {
@@ -252,7 +249,7 @@ async fn terms(
     times: &Times,
     previous: Option<&Description>,
 ) -> Result<Terms> {
-    let lease_secs = u32::try_from(times.lease_secs).unwrap_or(u32::MAX);
+    let lease_secs = u32::try_from(times.lease.as_secs()).unwrap_or(u32::MAX);
     let kept = previous.filter(|previous| match previous.terms.origin {
         RateOrigin::Option => true,
         RateOrigin::Manifest => request.workload.is_none(),
@@ -260,7 +257,7 @@ async fn terms(
         RateOrigin::Size => {
             priced_file.is_none()
                 && previous.workload == *workload
-                && previous.replicas.times.lease_secs == times.lease_secs
+                && previous.replicas.times.lease == times.lease
         }
     });
     let (rate, origin) = if let Some(text) = &request.money.max_rate {
@@ -291,17 +288,24 @@ mod tests {
 
     #[test]
     fn options_that_are_left_out_keep_their_values() {
-        let options =
-            ReplicaOptions { range: "2-4".parse().ok(), grace_secs: Some(600), ..ReplicaOptions::default() };
-        let first = replicas(&options, None, 1_800).unwrap();
+        let [ten_minutes, half_hour] = [10, 30].map(Duration::from_mins);
+        let options = ReplicaOptions {
+            range: "2-4".parse().ok(),
+            grace: Some(ten_minutes),
+            ..ReplicaOptions::default()
+        };
+        let first = replicas(&options, None, half_hour).unwrap();
         assert_eq!([first.min, first.max], [2, 4]);
-        assert_eq!(first.times.start_secs, 1_800, "the manifest's time to become ready");
-        assert_eq!(first.times.abandon_secs, 600, "no replica is given up within its grace time");
-        assert_eq!(replicas(&ReplicaOptions::default(), Some(first), 1_800).unwrap(), first);
+        assert_eq!(first.times.start, half_hour, "the manifest's time to become ready");
+        assert_eq!(first.times.abandon, ten_minutes, "no replica is given up within its grace time");
+        assert_eq!(replicas(&ReplicaOptions::default(), Some(first), half_hour).unwrap(), first);
 
-        let impatient = ReplicaOptions { start_secs: Some(20), ..ReplicaOptions::default() };
-        let second = replicas(&impatient, Some(first), 1_800).unwrap();
-        assert_eq!(replicas(&ReplicaOptions::default(), Some(second), 1_800).unwrap().times.start_secs, 20);
+        let impatient = ReplicaOptions { start: Some(Duration::from_secs(20)), ..ReplicaOptions::default() };
+        let second = replicas(&impatient, Some(first), half_hour).unwrap();
+        assert_eq!(
+            replicas(&ReplicaOptions::default(), Some(second), half_hour).unwrap().times.start,
+            Duration::from_secs(20)
+        );
     }
 
     #[test]
@@ -329,8 +333,9 @@ mod tests {
     fn a_duration_that_cannot_be_extended_is_refused() {
         for (lease_secs, is_valid) in [(59, false), (60, true), (90 * 86_400, true), (90 * 86_400 + 1, false)]
         {
-            let options = ReplicaOptions { lease_secs: Some(lease_secs), ..ReplicaOptions::default() };
-            assert_eq!(replicas(&options, None, 0).is_ok(), is_valid, "{lease_secs}");
+            let options =
+                ReplicaOptions { lease: Some(Duration::from_secs(lease_secs)), ..ReplicaOptions::default() };
+            assert_eq!(replicas(&options, None, Duration::ZERO).is_ok(), is_valid, "{lease_secs}");
         }
     }
 }

@@ -45,7 +45,7 @@ pub(super) fn check(
     let replicas = description.replicas;
     let for_host = description.terms.reserve;
     let for_any_host = for_host.max(host.reserve_when_new);
-    let needs = LimitNeeds::of(costs(order, *listed_price), replicas.min, replicas.times.lease_secs);
+    let needs = LimitNeeds::of(costs(order, *listed_price), replicas.min, replicas.times.lease);
     let at_start = U256::from(needs.at_start).max(order.reserve.units) + for_host;
     let at_any_time = U256::from(needs.at_any_time) + for_any_host;
     if daily >= at_any_time {

@@ -36,7 +36,7 @@ pub(super) fn merge(
     listener.listen =
         replace_address(options.listen, previous.map(|previous| previous.listen)).unwrap_or(listener.listen);
     listener.metrics = replace_address(options.metrics, listener.metrics).or(listener.metrics);
-    listener.max_wait_secs = options.max_wait_secs.map_or(listener.max_wait_secs, u64::from);
+    listener.max_wait = options.max_wait.unwrap_or(listener.max_wait);
     listener.max_waiting = options.max_waiting.map_or(listener.max_waiting, usize::from);
 
     let has_https_options = options.https.is_some()
@@ -70,7 +70,7 @@ fn first_listener() -> ListenerSettings {
         https: None,
         public_url: None,
         api_keys: None,
-        max_wait_secs: defaults.max_wait.as_secs(),
+        max_wait: defaults.max_wait,
         max_waiting: defaults.max_waiting,
         metrics: None,
     }

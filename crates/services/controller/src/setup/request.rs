@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
+use std::time::Duration;
 
 use iono_client::Manifest;
 use iono_primitives::Region;
@@ -33,8 +34,8 @@ pub struct Request {
 /// The snapshots of a service with persistent volumes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct SnapshotOptions {
-    /// The seconds between two snapshots.
-    pub every_secs: Option<u32>,
+    /// The time between two snapshots.
+    pub interval: Option<Duration>,
     /// The number of snapshots that are kept.
     pub keep: Option<NonZeroU32>,
     /// How the files are made consistent.
@@ -101,19 +102,19 @@ pub struct ReplicaOptions {
     /// The number of requests in flight that one replica should have.
     pub requests_per_replica: Option<u32>,
     /// The duration of an order and of an extension.
-    pub lease_secs: Option<u32>,
+    pub lease: Option<Duration>,
     /// How long a replica may be down before it is replaced.
-    pub grace_secs: Option<u32>,
+    pub grace: Option<Duration>,
     /// How long a new replica may take to answer.
-    pub start_secs: Option<u32>,
+    pub start: Option<Duration>,
     /// How long a replica may be down before it is closed without a replacement.
-    pub abandon_secs: Option<u32>,
+    pub abandon: Option<Duration>,
     /// How long requests get to finish before their replica is closed.
-    pub drain_secs: Option<u32>,
+    pub drain: Option<Duration>,
     /// How long the load has to be too high before the service grows.
-    pub scale_up_secs: Option<u32>,
+    pub scale_up: Option<Duration>,
     /// How long the load has to be low before the service shrinks.
-    pub scale_down_secs: Option<u32>,
+    pub scale_down: Option<Duration>,
 }
 
 /// Who pays how much. Amounts are in whole tokens.
@@ -176,7 +177,7 @@ pub struct ListenerOptions {
     /// The owner's contact address for the certificate authority.
     pub acme_contact: Option<String>,
     /// How long a request waits for a replica.
-    pub max_wait_secs: Option<u32>,
+    pub max_wait: Option<Duration>,
     /// The largest number of requests that wait.
     pub max_waiting: Option<u16>,
     /// Where metrics and health checks are served.

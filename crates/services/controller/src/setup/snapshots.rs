@@ -1,10 +1,10 @@
 //! The options of snapshots, and the changes of a service that would lose its data.
 
 use std::num::NonZeroU32;
+use std::time::Duration;
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_snapshots::{Method, declared_volumes};
-use iono_time::MINUTE;
 
 use super::request::{Request, SnapshotOptions};
 use crate::description::{Description, Snapshots};
@@ -12,21 +12,20 @@ use crate::description::{Description, Snapshots};
 const DEFAULT_KEEP: NonZeroU32 = NonZeroU32::new(7).expect("it is not zero");
 /// The default abandon time of a service with volumes. Abandoning a replica with volumes loses data, so its provider
 /// gets the time for a reboot.
-pub(super) const DEFAULT_ABANDON_SECS: u64 = 10 * MINUTE;
+pub(super) const DEFAULT_ABANDON_TIME: Duration = Duration::from_mins(10);
 
 /// The settings from the owner's options and the description before them.
 pub(super) fn merge(request: &Request, previous: Option<&Description>) -> Result<Option<Snapshots>> {
     let options = &request.snapshots;
     let before = previous.and_then(|previous| previous.snapshots.as_ref());
     let usage = |why: &str| Error::new(ErrorKind::Usage, why);
-    let Some(every_secs) = options.every_secs.map(u64::from).or(before.map(|before| before.every_secs))
-    else {
+    let Some(interval) = options.interval.or(before.map(|before| before.interval)) else {
         if *options != SnapshotOptions::default() {
             return Err(usage("the options of snapshots need --snapshot-every"));
         }
         return Ok(None);
     };
-    if every_secs < MINUTE {
+    if interval < Duration::from_mins(1) {
         return Err(usage("--snapshot-every is at least a minute"));
     }
     if request.money.is_mere_signer {
@@ -44,7 +43,7 @@ pub(super) fn merge(request: &Request, previous: Option<&Description>) -> Result
         None => before.and_then(|before| before.hook.clone()),
     };
     Ok(Some(Snapshots {
-        every_secs,
+        interval,
         keep: options.keep.or(before.map(|before| before.keep)).unwrap_or(DEFAULT_KEEP),
         hook,
         credential: before.map(|before| before.credential.clone()).unwrap_or_default(),
@@ -56,7 +55,7 @@ pub(super) fn check(description: &Description, previous: Option<&Description>) -
     let Some(snapshots) = &description.snapshots else { return Ok(()) };
     description.check_replica_count()?;
     let times = description.replicas.times;
-    if times.abandon_secs >= times.start_secs {
+    if times.abandon >= times.start {
         let why =
             "with volumes, --start-timeout has to be longer than --abandon, for which a replacement waits";
         return Err(Error::new(ErrorKind::Usage, why));

@@ -5,7 +5,10 @@
 //! snapshot. The loss is only pending until the successor takes over, since the primary may still return. After that it
 //! is a finding, which only the owner's acknowledgement ends.
 
+use std::time::Duration;
+
 use iono_health::{Finding, Kind, Severity};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::{DATA_LOST, about};
@@ -28,8 +31,8 @@ pub struct Losses {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Loss {
-    /// When the loss happened, in unix seconds. A later loss has a later time even if the clock was set back.
-    at: u64,
+    /// When the loss happened. A later loss has a later time even if the clock was set back.
+    at: Timestamp,
     text: String,
 }
 
@@ -42,7 +45,7 @@ impl Losses {
 
     /// The losses after a change of roles at `now`. Nothing is lost unless the successor takes over.
     #[must_use]
-    pub fn after_change(&self, before: Roles, after: Roles, now: u64) -> Self {
+    pub fn after_change(&self, before: Roles, after: Roles, now: Timestamp) -> Self {
         let has_taken_over = before.successor.is_some() && after.primary == before.successor;
         let still_waits = after.successor.is_some() && after.successor == before.successor;
         let pending = self.pending.clone().filter(|_| has_taken_over || still_waits);
@@ -51,11 +54,11 @@ impl Losses {
 
     /// Makes a loss final once no successor waits. A record of 0.4.0 needs this when it is read.
     #[must_use]
-    pub fn settled(mut self, roles: Roles, now: u64) -> Self {
+    pub fn settled(mut self, roles: Roles, now: Timestamp) -> Self {
         if let Some(text) = self.pending.take_if(|_| roles.successor.is_none()) {
             // The owner acknowledges all losses up to a time. A new loss with the same or an earlier time would be
             // hidden.
-            let earliest = self.past.last().map_or(0, |last| last.at.saturating_add(1));
+            let earliest = self.past.last().map_or(Timestamp::EPOCH, |last| last.at + Duration::from_secs(1));
             self.past.push(Loss { at: now.max(earliest), text });
             self.past.drain(..self.past.len().saturating_sub(MAX_KEPT));
         }
@@ -64,10 +67,10 @@ impl Losses {
 
     /// The finding about the losses after `acknowledged`. Its start is the time that acknowledges them all.
     #[must_use]
-    pub fn finding(&self, service: &str, acknowledged: Option<u64>) -> Option<Finding> {
+    pub fn finding(&self, service: &str, acknowledged: Option<Timestamp>) -> Option<Finding> {
         let newest_first: Vec<&Loss> =
             self.past.iter().rev().filter(|loss| Some(loss.at) > acknowledged).collect();
-        let latest_at = newest_first.first()?.at;
+        let latest_at = newest_first.first()?.at.as_secs();
         let texts: Vec<&str> = newest_first.iter().map(|loss| loss.text.as_str()).collect();
         let remedy = format!("Check the data, and then end this warning with `iono service ack {service}`");
         let finding = about(service).finding(Kind::Service, DATA_LOST, texts.join(" "), remedy);

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use iono_health::{Finding, Severity};
-use iono_time::{DAY, MINUTE};
+use iono_time::{Timestamp, days};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Vitals, nothing_serves};
 
 /// Shortest outage that is kept, since requests wait through most shorter ones.
-const MIN_KEPT_SECS: u64 = MINUTE;
+const MIN_KEPT_DURATION: Duration = Duration::from_mins(1);
 /// An outage is kept for this long after its end.
-const KEPT_FOR_SECS: u64 = DAY;
+const KEPT_FOR: Duration = days(1);
 /// Largest number of outages that are kept. Beyond it, the shortest one is dropped.
 const MAX_KEPT: usize = 20;
 
@@ -21,9 +21,11 @@ const MAX_KEPT: usize = 20;
 #[schemars(rename = "ServiceOutage")]
 pub struct Outage {
     /// When the outage began, in unix seconds.
-    pub since: u64,
+    #[schemars(with = "u64")]
+    pub since: Timestamp,
     /// When the outage ended, in unix seconds.
-    pub until: u64,
+    #[schemars(with = "u64")]
+    pub until: Timestamp,
 }
 
 /// The present outage of a service, and those of the last day. A controller keeps them for its next run.
@@ -31,7 +33,7 @@ pub struct Outage {
 #[serde(default)]
 pub struct Outages {
     /// When all was well last. The gateway stops with its controller, so an outage at a start has begun then.
-    well_at: Option<u64>,
+    well_at: Option<Timestamp>,
     has_served: bool,
     present: Option<Present>,
     past: Vec<Outage>,
@@ -39,7 +41,7 @@ pub struct Outages {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Present {
-    since: u64,
+    since: Timestamp,
     /// Whether it has only been the first start, or the waking of an idle service.
     is_expected: bool,
 }
@@ -48,13 +50,13 @@ impl Outage {
     /// How long the outage has lasted.
     #[must_use]
     pub fn duration(self) -> Duration {
-        Duration::from_secs(self.until.saturating_sub(self.since))
+        self.until.saturating_duration_since(self.since)
     }
 
     /// The finding that the service had meanwhile.
     #[must_use]
     pub fn finding(self, service: &str) -> Finding {
-        nothing_serves(service, None).with_start(self.since)
+        nothing_serves(service, None).with_start(self.since.as_secs())
     }
 }
 
@@ -62,13 +64,13 @@ impl Outages {
     /// The outages of a service of which no controller has kept anything. As far as is known, nothing has served since
     /// it was described.
     #[must_use]
-    pub fn of_new_service(described_at: Option<u64>) -> Self {
+    pub fn of_new_service(described_at: Option<Timestamp>) -> Self {
         Self { well_at: described_at, ..Self::default() }
     }
 
-    /// Takes note of a moment. `now` is in unix seconds.
-    pub fn note(&mut self, vitals: &Vitals, now: u64) {
-        self.past.retain(|outage| now.saturating_sub(outage.until) < KEPT_FOR_SECS);
+    /// Takes note of a moment.
+    pub fn note(&mut self, vitals: &Vitals, now: Timestamp) {
+        self.past.retain(|outage| now.saturating_duration_since(outage.until) < KEPT_FOR);
         if vitals.is_down() {
             let since = self.well_at.unwrap_or(now).min(now);
             let present = self.present.get_or_insert(Present { since, is_expected: true });
@@ -89,11 +91,11 @@ impl Outages {
         service: &str,
         cause: Option<&str>,
         start_timeout: Duration,
-        now: u64,
+        now: Timestamp,
     ) -> Option<Finding> {
         let Present { since, is_expected } = self.present?;
-        let finding = nothing_serves(service, cause).with_start(since);
-        let is_starting = is_expected && now.saturating_sub(since) < start_timeout.as_secs();
+        let finding = nothing_serves(service, cause).with_start(since.as_secs());
+        let is_starting = is_expected && now.saturating_duration_since(since) < start_timeout;
         Some(if is_starting { finding.with_severity(Severity::Info) } else { finding })
     }
 
@@ -104,7 +106,7 @@ impl Outages {
     }
 
     fn keep(&mut self, outage: Outage) {
-        if outage.duration().as_secs() < MIN_KEPT_SECS {
+        if outage.duration() < MIN_KEPT_DURATION {
             return;
         }
         // The new one stays whatever its length, since no watcher has seen it yet.

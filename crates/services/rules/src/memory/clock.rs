@@ -1,20 +1,22 @@
 //! How much time has passed between two decisions, and for how much of it the controller was watching.
 
-use iono_time::MINUTE;
+use std::time::Duration;
+
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// After a longer gap between two decisions, the machine has slept or its clock was set.
-const MAX_GAP_SECS: u64 = MINUTE;
+const MAX_GAP: Duration = Duration::from_mins(1);
 /// A few failed reads of the chain do not interrupt what the controller is doing.
-const MAX_CHAIN_AWAY_SECS: u64 = 30;
+const MAX_CHAIN_AWAY: Duration = Duration::from_secs(30);
 
 /// The time between two decisions.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Tick {
-    /// Seconds that have passed. Pauses end by these.
-    pub(crate) passed_secs: u64,
-    /// Seconds for which the controller has watched. Only these count against a replica.
-    pub(crate) watched_secs: u64,
+    /// Time that has passed. Pauses end by it.
+    pub(crate) passed: Duration,
+    /// Time for which the controller has watched. Only this counts against a replica.
+    pub(crate) watched: Duration,
     /// Whether things may have happened unseen: the controller has started, has slept, or has lost the chain.
     pub(crate) is_interrupted: bool,
 }
@@ -22,23 +24,23 @@ pub(crate) struct Tick {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Clock {
-    decided_at: Option<u64>,
+    decided_at: Option<Timestamp>,
     /// Whether this process has made a decision before. It is false after a restart, however short that was.
     #[serde(skip)]
     is_running: bool,
     #[serde(skip)]
-    chain_away_secs: u64,
+    chain_away_for: Duration,
 }
 
 impl Clock {
-    pub(crate) fn tick(&mut self, now: u64, has_chain: bool) -> Tick {
+    pub(crate) fn tick(&mut self, now: Timestamp, has_chain: bool) -> Tick {
         let decided_at = self.decided_at.replace(now).unwrap_or(now);
-        let passed_secs = now.saturating_sub(decided_at);
-        self.chain_away_secs = if has_chain { 0 } else { self.chain_away_secs.saturating_add(passed_secs) };
-        let is_interrupted =
-            !self.is_running || passed_secs > MAX_GAP_SECS || self.chain_away_secs > MAX_CHAIN_AWAY_SECS;
+        let passed = now.saturating_duration_since(decided_at);
+        self.chain_away_for =
+            if has_chain { Duration::ZERO } else { self.chain_away_for.saturating_add(passed) };
+        let is_interrupted = !self.is_running || passed > MAX_GAP || self.chain_away_for > MAX_CHAIN_AWAY;
         self.is_running = true;
-        let watched_secs = if is_interrupted { 0 } else { passed_secs };
-        Tick { passed_secs, watched_secs, is_interrupted }
+        let watched = if is_interrupted { Duration::ZERO } else { passed };
+        Tick { passed, watched, is_interrupted }
     }
 }

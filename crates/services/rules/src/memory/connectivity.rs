@@ -4,26 +4,28 @@
 //! well. So it counts as partitioned while none of its replicas answers, none of their providers does, and no other
 //! provider that it asks. Only time in which it is connected counts against a running replica.
 
+use std::time::Duration;
+
 use crate::observation::{Health, Replica};
 
 /// The probes of all replicas are in this long after a start, or after the link has returned. A probe that was sent
 /// into the cut link first has to time out.
-const PROBED_AFTER_SECS: u64 = 20;
+const PROBED_AFTER: Duration = Duration::from_secs(20);
 
-/// Whether the controller reaches anybody, and for how many seconds that has been so.
+/// Whether the controller reaches anybody, and for how long that has been so.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Connectivity {
     /// It has no lease to ask, or has not asked since its last interruption.
     #[default]
     Unknown,
     /// Some replica or provider answers.
-    Connected { secs: u64 },
+    Connected { time: Duration },
     /// Nobody answers.
-    Partitioned { secs: u64 },
+    Partitioned { time: Duration },
 }
 
 impl Connectivity {
-    pub(crate) fn update(&mut self, replicas: &[Replica], reaches_providers: bool, watched_secs: u64) {
+    pub(crate) fn update(&mut self, replicas: &[Replica], reaches_providers: bool, watched: Duration) {
         let mut leases = replicas.iter().filter_map(Replica::lease).peekable();
         if leases.peek().is_none() {
             *self = Self::Unknown;
@@ -31,10 +33,10 @@ impl Connectivity {
         }
         let is_partitioned = !reaches_providers && leases.all(|lease| lease.health == Health::Unreachable);
         *self = match (*self, is_partitioned) {
-            (Self::Partitioned { secs }, true) => Self::Partitioned { secs: secs + watched_secs },
-            (_, true) => Self::Partitioned { secs: 0 },
-            (Self::Connected { secs }, false) => Self::Connected { secs: secs + watched_secs },
-            (_, false) => Self::Connected { secs: 0 },
+            (Self::Partitioned { time }, true) => Self::Partitioned { time: time + watched },
+            (_, true) => Self::Partitioned { time: Duration::ZERO },
+            (Self::Connected { time }, false) => Self::Connected { time: time + watched },
+            (_, false) => Self::Connected { time: Duration::ZERO },
         };
     }
 
@@ -42,20 +44,20 @@ impl Connectivity {
         matches!(self, Self::Partitioned { .. })
     }
 
-    pub(crate) fn is_partitioned_for(self, min_secs: u64) -> bool {
-        matches!(self, Self::Partitioned { secs } if secs >= min_secs)
+    pub(crate) fn is_partitioned_for(self, min_time: Duration) -> bool {
+        matches!(self, Self::Partitioned { time } if time >= min_time)
     }
 
     /// Whether a replica that does not answer now is really out of reach.
     pub(crate) fn is_clear(self) -> bool {
-        matches!(self, Self::Connected { secs } if secs >= PROBED_AFTER_SECS)
+        matches!(self, Self::Connected { time } if time >= PROBED_AFTER)
     }
 
-    /// The part of the last `watched_secs` in which the controller was connected.
-    pub(crate) fn connected_secs(self, watched_secs: u64) -> u64 {
+    /// The part of the last `watched` in which the controller was connected.
+    pub(crate) fn connected_time(self, watched: Duration) -> Duration {
         match self {
-            Self::Connected { secs } => secs.min(watched_secs),
-            Self::Unknown | Self::Partitioned { .. } => 0,
+            Self::Connected { time } => time.min(watched),
+            Self::Unknown | Self::Partitioned { .. } => Duration::ZERO,
         }
     }
 }

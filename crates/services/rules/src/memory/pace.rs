@@ -8,30 +8,32 @@
 //! Two further pauses hold only in their own case: one while the controller is partitioned, so that nobody answers it,
 //! and one after failed handovers, in which a new replica did not get the volumes of the old one.
 
-use iono_time::{DAY, HOUR, MINUTE};
+use std::time::Duration;
+
+use iono_time::days;
 use serde::{Deserialize, Serialize};
 
-use super::track::PROOF_SECS;
+use super::track::PROOF_TIME;
 use crate::state::State;
 
 /// So many setbacks of one kind are followed by the next order at once, since another provider is likely to do better.
 const SETBACKS_WITHOUT_PAUSE: u32 = 2;
 /// The first pause before an order after setbacks. Each further one is twice as long.
-const FIRST_PAUSE_SECS: u64 = 15;
-const MAX_PAUSE_SECS: u64 = 30 * MINUTE;
+const FIRST_PAUSE: Duration = Duration::from_secs(15);
+const MAX_PAUSE: Duration = Duration::from_mins(30);
 /// Longest pause after orders that could not be placed. An order that is not placed rarely costs gas, so it is tried
 /// more often.
-const MAX_UNPLACED_PAUSE_SECS: u64 = 2 * MINUTE;
+const MAX_UNPLACED_PAUSE: Duration = Duration::from_mins(2);
 /// The pause after no provider was found. Looking costs no gas, so it does not grow.
-const SEARCH_PAUSE_SECS: u64 = 15;
+const SEARCH_PAUSE: Duration = Duration::from_secs(15);
 /// Time between two replacements that a partitioned controller orders.
-const PARTITION_PAUSE_SECS: u64 = HOUR;
+const PARTITION_PAUSE: Duration = Duration::from_hours(1);
 /// The first replica that gets no data may be at a bad provider. After so many, the cause is likely to be elsewhere.
 const FAILED_HANDOVERS_BEFORE_PAUSE: u32 = 2;
 /// The first pause after failed handovers. A replica that waits for data costs a lease, stops of the primary and copies
 /// in the vault, so these pauses are long. Each is twice as long as the one before.
-const FIRST_HANDOVER_PAUSE_SECS: u64 = HOUR;
-const MAX_HANDOVER_PAUSE_SECS: u64 = DAY;
+const FIRST_HANDOVER_PAUSE: Duration = Duration::from_hours(1);
+const MAX_HANDOVER_PAUSE: Duration = days(1);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -42,35 +44,38 @@ pub(crate) struct Pace {
     unplaced_orders: u32,
     /// Number of orders without a bid since the last match.
     pub(crate) void_orders: u32,
-    /// Seconds until the next order.
-    pause_secs: u64,
-    /// Seconds until the next order if the controller is partitioned.
-    #[serde(rename = "blind_pause_secs")]
-    partition_pause_secs: u64,
+    /// Time until the next order.
+    #[serde(rename = "pause_secs", with = "iono_time::seconds")]
+    pause: Duration,
+    /// Time until the next order if the controller is partitioned.
+    #[serde(rename = "blind_pause_secs", with = "iono_time::seconds")]
+    partition_pause: Duration,
     /// Number of new replicas that were given up while they waited for data, since the service was last complete.
     failed_handovers: u32,
-    /// Seconds until the next order if a replica serves.
-    handover_pause_secs: u64,
-    /// Seconds for which the service has been complete.
-    complete_secs: u64,
+    /// Time until the next order if a replica serves.
+    #[serde(rename = "handover_pause_secs", with = "iono_time::seconds")]
+    handover_pause: Duration,
+    /// Time for which the service has been complete.
+    #[serde(rename = "complete_secs", with = "iono_time::seconds")]
+    complete_for: Duration,
     /// The reason for the last pause, until an order overcomes it.
     pub(crate) obstacle: Option<State>,
 }
 
 impl Pace {
-    pub(crate) fn pass(&mut self, secs: u64) {
-        self.pause_secs = self.pause_secs.saturating_sub(secs);
-        self.partition_pause_secs = self.partition_pause_secs.saturating_sub(secs);
-        self.handover_pause_secs = self.handover_pause_secs.saturating_sub(secs);
+    pub(crate) fn pass(&mut self, time: Duration) {
+        self.pause = self.pause.saturating_sub(time);
+        self.partition_pause = self.partition_pause.saturating_sub(time);
+        self.handover_pause = self.handover_pause.saturating_sub(time);
     }
 
     pub(crate) fn is_paused(&self, is_partitioned: bool) -> bool {
-        self.pause_secs > 0 || (is_partitioned && self.partition_pause_secs > 0)
+        !self.pause.is_zero() || (is_partitioned && !self.partition_pause.is_zero())
     }
 
     /// Whether a replica that serves is left in its place for now.
     pub(crate) fn is_handover_paused(&self) -> bool {
-        self.handover_pause_secs > 0
+        !self.handover_pause.is_zero()
     }
 
     pub(crate) fn do_handovers_keep_failing(&self) -> bool {
@@ -82,31 +87,31 @@ impl Pace {
         let Some(doublings) = self.failed_handovers.checked_sub(FAILED_HANDOVERS_BEFORE_PAUSE) else {
             return;
         };
-        let secs = FIRST_HANDOVER_PAUSE_SECS.saturating_mul(2u64.saturating_pow(doublings));
-        self.handover_pause_secs = secs.min(MAX_HANDOVER_PAUSE_SECS);
+        let pause = FIRST_HANDOVER_PAUSE.saturating_mul(2u32.saturating_pow(doublings));
+        self.handover_pause = pause.min(MAX_HANDOVER_PAUSE);
     }
 
     pub(crate) fn note_void_order(&mut self) {
         self.void_orders = self.void_orders.saturating_add(1);
-        self.pause_after(self.void_orders, MAX_PAUSE_SECS, State::NoCapacity);
+        self.pause_after(self.void_orders, MAX_PAUSE, State::NoCapacity);
     }
 
     pub(crate) fn note_unplaced_order(&mut self) {
         self.unplaced_orders = self.unplaced_orders.saturating_add(1);
-        self.pause_after(self.unplaced_orders, MAX_UNPLACED_PAUSE_SECS, State::OrdersFail);
+        self.pause_after(self.unplaced_orders, MAX_UNPLACED_PAUSE, State::OrdersFail);
     }
 
     pub(crate) fn note_failed_start(&mut self) {
         // Several replicas can fail of one cause, which must not double the pause for each of them.
-        if self.pause_secs > 0 {
+        if !self.pause.is_zero() {
             return;
         }
         self.failed_starts = self.failed_starts.saturating_add(1);
-        self.pause_after(self.failed_starts, MAX_PAUSE_SECS, State::StartsFail);
+        self.pause_after(self.failed_starts, MAX_PAUSE, State::StartsFail);
     }
 
     pub(crate) fn note_no_provider(&mut self) {
-        self.pause_secs = self.pause_secs.max(SEARCH_PAUSE_SECS);
+        self.pause = self.pause.max(SEARCH_PAUSE);
         self.obstacle = Some(State::NoCapacity);
     }
 
@@ -120,33 +125,33 @@ impl Pace {
     /// Notes that an established replica is lost. The loss of an established replica is worth one order at once,
     /// whatever became of earlier ones.
     pub(crate) fn note_loss(&mut self) {
-        self.pause_secs = 0;
+        self.pause = Duration::ZERO;
     }
 
     /// A lease that was ordered while the controller was partitioned has not ended the partition.
     pub(crate) fn note_empty_lease(&mut self) {
-        self.partition_pause_secs = PARTITION_PAUSE_SECS;
+        self.partition_pause = PARTITION_PAUSE;
     }
 
     /// Forgets the setbacks once the service has been complete for so long that its new replicas are established.
-    pub(crate) fn note_completeness(&mut self, is_complete: bool, watched_secs: u64) {
+    pub(crate) fn note_completeness(&mut self, is_complete: bool, watched: Duration) {
         if !is_complete {
-            self.complete_secs = 0;
+            self.complete_for = Duration::ZERO;
             return;
         }
         self.obstacle = None;
         self.failed_handovers = 0;
-        self.handover_pause_secs = 0;
-        self.complete_secs += watched_secs;
-        if self.complete_secs >= PROOF_SECS {
+        self.handover_pause = Duration::ZERO;
+        self.complete_for += watched;
+        if self.complete_for >= PROOF_TIME {
             *self = Self::default();
         }
     }
 
-    fn pause_after(&mut self, setbacks: u32, max_secs: u64, obstacle: State) {
+    fn pause_after(&mut self, setbacks: u32, max_pause: Duration, obstacle: State) {
         let Some(doublings) = setbacks.checked_sub(SETBACKS_WITHOUT_PAUSE + 1) else { return };
-        let secs = FIRST_PAUSE_SECS.saturating_mul(2u64.saturating_pow(doublings));
-        self.pause_secs = self.pause_secs.max(secs.min(max_secs));
+        let pause = FIRST_PAUSE.saturating_mul(2u32.saturating_pow(doublings));
+        self.pause = self.pause.max(pause.min(max_pause));
         self.obstacle = Some(obstacle);
     }
 }

@@ -4,6 +4,8 @@
 //! Too few replicas keep visitors waiting, so the target rises within seconds. Each new order costs a match fee and
 //! gas, so the target falls only after minutes, and only to the highest need of that time.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::settings::Settings;
@@ -12,25 +14,27 @@ use crate::settings::Settings;
 #[serde(default)]
 pub(crate) struct Scaler {
     pub(crate) target: u32,
-    /// Seconds in which the load needed more replicas, less those in which it did not.
-    busy_secs: u64,
+    /// Time in which the load needed more replicas, less that in which it did not.
+    #[serde(rename = "busy_secs", with = "iono_time::seconds")]
+    busy_time: Duration,
     /// Whether the load needed more replicas at the last decision.
     was_busy: bool,
-    /// Seconds for which the load has needed fewer replicas.
-    quiet_secs: u64,
-    /// Largest number of replicas that the load has needed during `quiet_secs`.
+    /// Time for which the load has needed fewer replicas.
+    #[serde(rename = "quiet_secs", with = "iono_time::seconds")]
+    quiet_time: Duration,
+    /// Largest number of replicas that the load has needed during `quiet_time`.
     quiet_need: u32,
 }
 
 impl Scaler {
-    /// Adjusts the number of replicas to the load. Only `serving_secs`, the part of `watched_secs` in which visitors
-    /// could be served, count towards shrinking. Visitors stay away from a service that does not answer.
+    /// Adjusts the number of replicas to the load. Only `serving_time`, the part of `watched` in which visitors
+    /// could be served, counts towards shrinking. Visitors stay away from a service that does not answer.
     pub(crate) fn update(
         &mut self,
         settings: &Settings,
         requests: u32,
-        watched_secs: u64,
-        serving_secs: u64,
+        watched: Duration,
+        serving_time: Duration,
     ) {
         let within_range = |count: u32| count.max(settings.min_replicas).min(settings.max_replicas);
         let need = within_range(requests.div_ceil(settings.requests_per_replica.max(1)));
@@ -41,23 +45,23 @@ impl Scaler {
         // A quiet second takes one busy second back and does not end the count, so a load with short dips still makes
         // the service grow.
         if !is_busy {
-            self.busy_secs = self.busy_secs.saturating_sub(watched_secs);
+            self.busy_time = self.busy_time.saturating_sub(watched);
         } else if self.was_busy {
-            self.busy_secs += watched_secs;
+            self.busy_time += watched;
         }
         self.was_busy = is_busy;
-        if is_busy && self.busy_secs >= settings.times.scale_up_secs {
+        if is_busy && self.busy_time >= settings.times.scale_up {
             *self = Self { target: need, ..Self::default() };
         }
 
         if need >= self.target {
-            self.quiet_secs = 0;
+            self.quiet_time = Duration::ZERO;
             self.quiet_need = 0;
             return;
         }
-        self.quiet_secs += serving_secs;
+        self.quiet_time += serving_time;
         self.quiet_need = self.quiet_need.max(need);
-        if self.quiet_secs >= settings.times.scale_down_secs.max(1) {
+        if self.quiet_time >= settings.times.scale_down.max(Duration::from_secs(1)) {
             *self = Self { target: within_range(self.quiet_need), ..Self::default() };
         }
     }

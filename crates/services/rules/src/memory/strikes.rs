@@ -4,14 +4,15 @@
 //! A strike is one such failure, and is forgotten after six hours. It bans nobody: `placement.rs` only prefers the
 //! providers without one.
 
-use iono_time::HOUR;
+use std::time::Duration;
+
+use iono_primitives::ProviderId;
 use serde::{Deserialize, Serialize};
 
-use crate::observation::ProviderId;
 use crate::settings::Version;
 
 /// How long a provider's failure is remembered.
-pub(crate) const REMEMBERED_SECS: u64 = 6 * HOUR;
+pub(crate) const STRIKE_LIFETIME: Duration = Duration::from_hours(6);
 /// Largest number of failures that are remembered.
 const MAX_STRIKES: usize = 256;
 
@@ -31,17 +32,18 @@ pub(crate) enum Offence {
 struct Strike {
     provider: ProviderId,
     offence: Offence,
-    secs_left: u64,
+    #[serde(rename = "secs_left", with = "iono_time::seconds")]
+    time_left: Duration,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Strikes(Vec<Strike>);
 
 impl Strikes {
-    pub(crate) fn pass(&mut self, secs: u64) {
+    pub(crate) fn pass(&mut self, time: Duration) {
         self.0.retain_mut(|strike| {
-            strike.secs_left = strike.secs_left.saturating_sub(secs);
-            strike.secs_left > 0
+            strike.time_left = strike.time_left.saturating_sub(time);
+            !strike.time_left.is_zero()
         });
     }
 
@@ -49,7 +51,7 @@ impl Strikes {
         if self.0.len() >= MAX_STRIKES {
             self.0.remove(0);
         }
-        self.0.push(Strike { provider, offence, secs_left: REMEMBERED_SECS });
+        self.0.push(Strike { provider, offence, time_left: STRIKE_LIFETIME });
     }
 
     /// The providers that have lost a replica, once for each loss.

@@ -6,10 +6,11 @@
 //! untried, has answered after its first successful probe, and is proven once a replica has served with it for five
 //! minutes. A proven version is never rejected.
 
+use iono_primitives::ProviderId;
 use serde::{Deserialize, Serialize};
 
 use crate::decision::Trial;
-use crate::observation::{Problem, ProviderId};
+use crate::observation::Problem;
 use crate::settings::{Settings, Version};
 
 /// So many failed starts condemn a version even if they differ, or if the market has only one provider.

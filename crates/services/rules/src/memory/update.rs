@@ -5,21 +5,23 @@
 //! bounds how long they wait, and decides when the new version has failed. The controller then takes the way back,
 //! which is another update, to the version that has worked before.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::observation::{Health, Lease, Problem, Rollout};
 use crate::settings::Times;
 
 /// Requests get this long to finish before the containers are replaced. All new ones wait meanwhile.
-const DRAIN_SECS: u64 = 10;
+const DRAIN_TIME: Duration = Duration::from_secs(10);
 /// Longest time for which requests wait while images are fetched. The old containers run until the provider has the
 /// images, so requests wait for a download only this long.
-const HELD_FETCH_SECS: u64 = 10;
+const HELD_FETCH_TIME: Duration = Duration::from_secs(10);
 /// A version is given up when its process has kept ending for this long. A provider closes a lease at the tenth
 /// crash, which comes after about 50 seconds.
-const MAX_CRASHING_SECS: u64 = 20;
+const MAX_CRASHING_TIME: Duration = Duration::from_secs(20);
 /// Requests go on waiting for this long after a version's time is over, while the way back is agreed on the chain.
-const WAY_BACK_SECS: u64 = 30;
+const WAY_BACK_TIME: Duration = Duration::from_secs(30);
 
 /// An update of a lease whose new version does not serve yet.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,12 +29,15 @@ const WAY_BACK_SECS: u64 = 30;
 pub(crate) struct Update {
     /// Whether requests have waited since the last decision.
     is_holding: bool,
-    /// Seconds for which requests have waited.
-    held_secs: u64,
-    /// Seconds in which the provider has fetched images.
-    fetching_secs: u64,
-    /// Seconds for which a process has kept ending.
-    crashing_secs: u64,
+    /// Time for which requests have waited.
+    #[serde(rename = "held_secs", with = "iono_time::seconds")]
+    held_time: Duration,
+    /// Time in which the provider has fetched images.
+    #[serde(rename = "fetching_secs", with = "iono_time::seconds")]
+    fetching_time: Duration,
+    /// Time for which a process has kept ending.
+    #[serde(rename = "crashing_secs", with = "iono_time::seconds")]
+    crashing_time: Duration,
     /// Whether the version has had its time.
     pub(crate) has_failed: bool,
 }
@@ -44,16 +49,16 @@ impl Update {
     }
 
     /// Counts time in which the provider has answered. Returns the problem at the moment when the version fails.
-    pub(crate) fn count(&mut self, rollout: Rollout, secs: u64, times: &Times) -> Option<Problem> {
+    pub(crate) fn count(&mut self, rollout: Rollout, time: Duration, times: &Times) -> Option<Problem> {
         if self.is_holding {
-            self.held_secs += secs;
+            self.held_time += time;
         }
         if rollout == Rollout::Fetching {
-            self.fetching_secs += secs;
+            self.fetching_time += time;
         }
         self.is_holding = !self.is_awaiting_download(rollout);
         let is_crashing = rollout == Rollout::Starting(Problem::Crashes);
-        self.crashing_secs = if is_crashing { self.crashing_secs + secs } else { 0 };
+        self.crashing_time = if is_crashing { self.crashing_time + time } else { Duration::ZERO };
         if self.has_failed {
             return None;
         }
@@ -65,16 +70,16 @@ impl Update {
     /// Whether new requests wait at the gateway. A provider that replaces a container cuts the connections to it, and a
     /// version that fails should not see a request.
     pub(crate) fn holds_requests(&self, rollout: Rollout, times: &Times) -> bool {
-        !self.is_awaiting_download(rollout) && self.held_secs < times.update_secs() + WAY_BACK_SECS
+        !self.is_awaiting_download(rollout) && self.held_time < times.update() + WAY_BACK_TIME
     }
 
     /// Whether the requests that the replica still has must not delay its manifest any longer.
     pub(crate) fn is_drain_over(&self) -> bool {
-        self.held_secs >= DRAIN_SECS
+        self.held_time >= DRAIN_TIME
     }
 
     fn is_awaiting_download(&self, rollout: Rollout) -> bool {
-        rollout == Rollout::Fetching && self.fetching_secs >= HELD_FETCH_SECS
+        rollout == Rollout::Fetching && self.fetching_time >= HELD_FETCH_TIME
     }
 
     fn failure(&self, rollout: Rollout, times: &Times) -> Option<Problem> {
@@ -83,9 +88,9 @@ impl Update {
             Rollout::Unknown | Rollout::Unsent | Rollout::Fetching | Rollout::Done => Problem::NoAnswer,
         };
         let is_hopeless = matches!(problem, Problem::ImageUnavailable | Problem::Refused);
-        if is_hopeless || self.crashing_secs >= MAX_CRASHING_SECS || self.held_secs >= times.update_secs() {
+        if is_hopeless || self.crashing_time >= MAX_CRASHING_TIME || self.held_time >= times.update() {
             return Some(problem);
         }
-        (self.fetching_secs >= times.start_secs).then_some(Problem::ImageUnavailable)
+        (self.fetching_time >= times.start).then_some(Problem::ImageUnavailable)
     }
 }

@@ -95,7 +95,7 @@ mod tests {
     async fn the_text_arrives_as_it_is_and_is_not_run() {
         let folder = tempfile::tempdir().unwrap();
         let text = "'; \"$(touch made)\" `touch made`".to_owned();
-        let message = Message { text, ..Message::test(Address::ZERO, 0) };
+        let message = Message { text, ..Message::test(Address::ZERO, iono_time::Timestamp::EPOCH) };
         let line = format!(
             r#"cd '{}' && cat > stdin && printf '%s %s' "$IONO_WATCH_SEVERITY" "$IONO_WATCH_TEXT" > variables"#,
             folder.path().display()
@@ -109,7 +109,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_command_that_fails_or_hangs_has_not_delivered() {
-        let message = Message::test(Address::ZERO, 0);
+        let message = Message::test(Address::ZERO, iono_time::Timestamp::EPOCH);
         let failure = command("exit 3".to_owned()).run(&message).await.unwrap_err();
         assert_eq!(failure.message, "the command failed (exit status: 3)");
         let hanging = ShellCommand { line: "sleep 600 | cat".to_owned(), time_limit: Duration::from_secs(1) };

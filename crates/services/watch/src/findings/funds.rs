@@ -1,19 +1,25 @@
 //! Findings about money: escrow accounts, spending keys, and gas.
 
+use std::time::Duration;
+
 use iono_client::U256;
 use iono_client::spending_keys::LOW_GAS_LEASES;
 use iono_client::time::format_span;
 use iono_health::{About, Finding, Kind, Severity};
-use iono_time::{DAY, HOUR, WEEK};
+use iono_primitives::WalletId;
+use iono_time::{DAY, Timestamp, days};
 
 use crate::observation::{EscrowAccount, GasPayer, Key, Market};
 use crate::text::date;
 
 /// A lease that is paid for longer than this needs no money yet.
-const PAID_AHEAD_SECONDS: u64 = 3 * DAY;
+const PAID_AHEAD_TIME: Duration = days(3);
 /// A spending key's money is low when it pays the rent for less than this.
-const LOW_MONEY_SECONDS: u64 = 2 * DAY;
-const CRITICAL_MONEY_SECONDS: u64 = 6 * HOUR;
+const LOW_MONEY_TIME: Duration = days(2);
+const CRITICAL_MONEY_TIME: Duration = Duration::from_hours(6);
+/// The expiry of a spending key is reported this long before it.
+const EXPIRY_WARNING_TIME: Duration = days(7);
+const CRITICAL_EXPIRY_TIME: Duration = days(1);
 /// A daily limit is reported once this much of it is used.
 const NEAR_LIMIT_PERCENT: u64 = 90;
 
@@ -36,9 +42,9 @@ pub(super) fn of(market: &Market) -> Vec<Finding> {
 }
 
 /// The rent for a day of those leases of a wallet that have to be extended soon.
-fn daily_rent(market: &Market, wallet: u64, token: u16) -> U256 {
+fn daily_rent(market: &Market, wallet: WalletId, token: u16) -> U256 {
     let own = market.leases.iter().filter(|lease| lease.wallet == wallet && lease.token == token);
-    let due = own.filter(|lease| lease.health.ends_at < market.now + PAID_AHEAD_SECONDS);
+    let due = own.filter(|lease| Timestamp::from_secs(lease.health.ends_at) < market.now + PAID_AHEAD_TIME);
     due.map(|lease| lease.daily_rent).sum()
 }
 
@@ -58,13 +64,13 @@ fn low_escrow(account: &EscrowAccount, daily_rent: U256) -> Option<Finding> {
     Some(finding.once_it_has_lasted())
 }
 
-fn low_key(key: &Key, daily_rent: U256, now: u64) -> Option<Finding> {
+fn low_key(key: &Key, daily_rent: U256, now: Timestamp) -> Option<Finding> {
     let daily_need = daily_rent.min(key.daily_limit);
     let lasts = key.free.saturating_mul(U256::from(DAY)).checked_div(daily_need);
-    let seconds_left = lasts.map_or(u64::MAX, |seconds| seconds.saturating_to());
-    let runs_out = seconds_left < LOW_MONEY_SECONDS;
+    let time_left = lasts.map_or(Duration::MAX, |seconds| Duration::from_secs(seconds.saturating_to()));
+    let runs_out = time_left < LOW_MONEY_TIME;
     let consequence = if runs_out {
-        format!("which extends its leases by {}", format_span(seconds_left))
+        format!("which extends its leases by {}", format_span(time_left.as_secs()))
     } else if key.free < key.minimum_balance {
         format!("and an order needs at least {}", key.token.show(key.minimum_balance))
     } else {
@@ -77,7 +83,12 @@ fn low_key(key: &Key, daily_rent: U256, now: u64) -> Option<Finding> {
     if !runs_out {
         return Some(finding);
     }
-    Some(finding.with_deadline(now + seconds_left, now).critical_if(seconds_left < CRITICAL_MONEY_SECONDS))
+    let runs_out_at = now + time_left;
+    Some(
+        finding
+            .with_deadline(runs_out_at.as_secs(), now.as_secs())
+            .critical_if(time_left < CRITICAL_MONEY_TIME),
+    )
 }
 
 fn near_limit(key: &Key) -> Option<Finding> {
@@ -98,8 +109,8 @@ fn near_limit(key: &Key) -> Option<Finding> {
     Some(about_key(key).finding(Kind::Limit, "limit", text, remedy).once_it_has_lasted())
 }
 
-fn expiry(key: &Key, now: u64) -> Option<Finding> {
-    let expires_at = key.expires_at.filter(|at| *at < now + WEEK)?;
+fn expiry(key: &Key, now: Timestamp) -> Option<Finding> {
+    let expires_at = key.expires_at.filter(|at| *at < now + EXPIRY_WARNING_TIME)?;
     let has_expired = expires_at <= now;
     let name = &key.name;
     let verb = if has_expired { "expired" } else { "expires" };
@@ -107,11 +118,12 @@ fn expiry(key: &Key, now: u64) -> Option<Finding> {
     let remedy = format!(
         "`iono spending-key set {name} --expires-in 90d` keeps it, and `iono spending-key revoke {name}` ends it"
     );
-    let finding = about_key(key).finding(Kind::Expiry, "expiry", text, remedy).with_deadline(expires_at, now);
-    Some(finding.worse_by(u64::from(has_expired)).critical_if(expires_at < now + DAY))
+    let finding = about_key(key).finding(Kind::Expiry, "expiry", text, remedy);
+    let finding = finding.with_deadline(expires_at.as_secs(), now.as_secs());
+    Some(finding.worse_by(u64::from(has_expired)).critical_if(expires_at < now + CRITICAL_EXPIRY_TIME))
 }
 
-fn revoked(wallet: u64) -> Finding {
+fn revoked(wallet: WalletId) -> Finding {
     let text = "your spending key for it was revoked, so its leases cannot be watched";
     let finding = about_wallet(wallet).finding(Kind::Expiry, "revoked", text, "Ask its owner for a new one");
     finding.with_severity(Severity::Critical)
@@ -141,7 +153,7 @@ fn low_gas(payer: &GasPayer) -> Option<Finding> {
     Some(finding.once_it_has_lasted().critical_if(payer.leases_left == 0))
 }
 
-fn about_wallet(wallet: u64) -> About {
+fn about_wallet(wallet: WalletId) -> About {
     About::new(format!("wallet:{wallet}"), format!("escrow account {wallet}"))
 }
 

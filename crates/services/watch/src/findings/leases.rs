@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use iono_client::lease::LeaseHealth;
 use iono_health::{Finding, Kind, Severity};
-use iono_primitives::CloseReason;
+use iono_primitives::{CloseReason, LeaseId};
+use iono_time::Timestamp;
 
 use super::{Found, about};
 use crate::history::History;
@@ -15,7 +16,8 @@ use crate::text::date;
 pub(super) fn of(market: &Market, jobs: &[Job], history: &History, min_notice: Duration) -> Found {
     let complete = |lease: &LiveLease| {
         let mut health = lease.health.clone();
-        health.crashing_since = history.crashing_since(health.id, market.now);
+        health.crashing_since =
+            history.crashing_since(LeaseId(health.id), market.now).map(Timestamp::as_secs);
         let is_followed = jobs.iter().any(|job| job.has_process && job.leases.contains(&health.id));
         // The last quarter of a short lease could fall between two looks.
         health.ends_soon |= !lease.will_renew && !is_followed && health.seconds_left < min_notice.as_secs();
@@ -59,7 +61,7 @@ pub(crate) fn of_end(end: &EndedLease) -> Finding {
         _ => "Deploy it again".to_owned(),
     };
     let severity = if end.reason == CloseReason::Completed { Severity::Info } else { Severity::Critical };
-    LeaseHealth::about(id, end.name.as_deref())
+    LeaseHealth::about(id.0, end.name.as_deref())
         .finding(Kind::Ended, "ended", text, remedy)
         .with_severity(severity)
 }

@@ -1,8 +1,10 @@
 //! The findings of services, as their statuses have them.
 
 use iono_client::time::format_span;
-use iono_controller::health::{self, DATA_LOST, NO_CONTROLLER, WARNINGS};
+use iono_controller::health;
+use iono_controller::health::{DATA_LOST, NO_CONTROLLER, WARNINGS};
 use iono_health::{Finding, Kind, Severity};
+use iono_time::Timestamp;
 
 use super::{Found, about};
 use crate::observation::{Controller, LiveLease, Service};
@@ -41,7 +43,7 @@ pub(super) fn of(service: &Service, leases: &[LiveLease]) -> Found {
 }
 
 /// The outages of a service that are over, each with its end.
-pub(crate) fn past_outages(service: &Service) -> Vec<(Finding, u64)> {
+pub(crate) fn past_outages(service: &Service) -> Vec<(Finding, Timestamp)> {
     let describe = |outage: &health::Outage| {
         let mut finding = outage.finding(&service.name).with_severity(Severity::Warning);
         let length = format_span(outage.duration().as_secs());

@@ -4,8 +4,8 @@ use iono_controller::RuleState;
 use iono_controller::health::{self, Outage};
 use iono_health::{Change, Visibility};
 use iono_lease_api::Problem;
-use iono_primitives::CloseReason;
-use iono_time::{DAY, MINUTE};
+use iono_primitives::{CloseReason, LeaseId, ProviderId};
+use iono_time::{DAY, MINUTE, days};
 
 use super::*;
 use crate::fixtures::{FUND, NOW, container, exit, go_silent, market, observation, service, vault};
@@ -43,7 +43,7 @@ fn check(cases: &[Case]) {
 }
 
 fn end_in(lease: &mut LiveLease, seconds: u64) {
-    lease.health.ends_at = NOW + seconds;
+    lease.health.ends_at = NOW.as_secs() + seconds;
     lease.health.seconds_left = seconds;
 }
 
@@ -93,7 +93,7 @@ fn funds() {
         (
             |market| {
                 market.keys[0].free = U256::from(5);
-                market.leases[1].health.ends_at = NOW + 30 * DAY;
+                market.leases[1].health.ends_at = NOW.as_secs() + 30 * DAY;
             },
             "",
         ),
@@ -107,7 +107,7 @@ fn funds() {
         (|market| market.keys[0].used = U256::from(89), ""),
         (|market| market.keys[0].used = U256::from(90), "wallet:2:limit Warning"),
         (|market| market.keys[0].expires_at = None, ""),
-        (|market| market.keys[0].expires_at = Some(NOW + 6 * DAY), "wallet:2:expiry Warning"),
+        (|market| market.keys[0].expires_at = Some(NOW + days(6)), "wallet:2:expiry Warning"),
         (
             |market| {
                 market.keys[0].expires_at = Some(NOW);
@@ -115,7 +115,7 @@ fn funds() {
             },
             "wallet:2:expiry Critical",
         ),
-        (|market| market.revoked_wallet = Some(2), "wallet:2:revoked Critical"),
+        (|market| market.revoked_wallet = Some(WalletId(2)), "wallet:2:revoked Critical"),
         (|market| market.gas_payers[0].leases_left = 4, ETHER_WARNING),
         (|market| market.gas_payers[0].leases_left = 0, ETHER_CRITICAL),
     ]);
@@ -265,14 +265,14 @@ fn a_message_is_one_line_that_says_what_to_do() {
         market.gas_payers[0].leases_left = 0;
     });
     let end = EndedLease {
-        id: 7,
+        id: LeaseId(7),
         name: Some("shop".into()),
-        provider: 3,
+        provider: ProviderId(3),
         is_replica: false,
         reason: CloseReason::ProviderLost,
         stopped_at: NOW,
     };
-    let outages = vec![Outage { since: NOW - 7 * MINUTE, until: NOW }];
+    let outages = vec![Outage { since: NOW - Duration::from_mins(7), until: NOW }];
     let (outage, _) = past_outages(&Service { outages, ..service() }).remove(0);
     let all = findings(&observation).into_iter().map(|(_, finding)| finding).chain([of_end(&end), outage]);
     let lines: Vec<String> =

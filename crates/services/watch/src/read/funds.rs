@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use iono_bindings::IEscrow::balanceOfCall;
 use iono_client::spending_keys::{GasBalance, SpendingKey};
 use iono_client::{Address, Client, Result, U256};
+use iono_primitives::WalletId;
+use iono_time::Timestamp;
 
 use crate::observation::{EscrowAccount, GasPayer, Key, Market};
 
@@ -12,7 +14,7 @@ use crate::observation::{EscrowAccount, GasPayer, Key, Market};
 pub(super) async fn read(
     client: &Client,
     keys: &[SpendingKey],
-    own_wallets: &BTreeSet<u64>,
+    own_wallets: &BTreeSet<WalletId>,
     market: &mut Market,
 ) -> Result<()> {
     if !own_wallets.is_empty() {
@@ -24,13 +26,13 @@ pub(super) async fn read(
     Ok(())
 }
 
-async fn read_own(client: &Client, own_wallets: &BTreeSet<u64>, market: &mut Market) -> Result<()> {
+async fn read_own(client: &Client, own_wallets: &BTreeSet<WalletId>, market: &mut Market) -> Result<()> {
     let chain = client.chain();
     let address = client.address().await?;
     let own_leases = market.leases.iter().filter(|lease| own_wallets.contains(&lease.wallet));
-    let in_use: BTreeSet<(u64, u16)> = own_leases.map(|lease| (lease.wallet, lease.token)).collect();
-    let call = |&(wallet, token): &(u64, u16)| balanceOfCall {
-        wallet: U256::from(wallet),
+    let in_use: BTreeSet<(WalletId, u16)> = own_leases.map(|lease| (lease.wallet, lease.token)).collect();
+    let call = |&(wallet, token): &(WalletId, u16)| balanceOfCall {
+        wallet: wallet.into(),
         token: U256::from(token),
     };
     let balances = chain.view_all(chain.book.escrow, in_use.iter().map(call).collect()).await?;
@@ -48,21 +50,21 @@ async fn read_key(client: &Client, key: &SpendingKey, market: &mut Market) -> Re
     let state = key.info().await?;
     let account = client.address().await?;
     if key.owner() != account && state.signer != Some(account) {
-        market.revoked_wallet = Some(key.wallet());
+        market.revoked_wallet = Some(WalletId(key.wallet()));
         return Ok(());
     }
     let Some(signer) = state.signer else { return Ok(()) };
     market.keys.push(Key {
         name: key.name().to_owned(),
-        wallet: key.wallet(),
+        wallet: WalletId(key.wallet()),
         token: key.token().clone(),
         daily_limit: state.limits.daily,
         used: state.used,
         free: state.free,
         minimum_balance: client.minimum_balance(key.token()).await?,
-        expires_at: state.limits.expires_at,
+        expires_at: state.limits.expires_at.map(Timestamp::from_secs),
     });
-    if !state.has_expired(market.now) {
+    if !state.has_expired(market.now.as_secs()) {
         market.gas_payers.push(gas_payer(client, signer, Some(key.name().to_owned())).await?);
     }
     Ok(())

@@ -12,8 +12,8 @@ use iono_client::lease::{LeaseHealth, ServiceSummary};
 use iono_client::spending_keys::{RenewalStatus, SpendingKey};
 use iono_client::{Client, Result};
 use iono_controller::groups;
-use iono_primitives::{CloseReason, LeaseState};
-use iono_time::DAY;
+use iono_primitives::{CloseReason, LeaseId, LeaseState, ProviderId, WalletId};
+use iono_time::{DAY, Timestamp};
 
 use crate::history::History;
 use crate::observation::{EndedLease, LiveLease, Market};
@@ -24,8 +24,8 @@ const PROVIDER_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, PartialEq, Eq)]
 enum Phase {
     Live,
-    /// The lease has ended for this reason, and its billed time has ended at this unix time.
-    Ended(CloseReason, u64),
+    /// The lease has ended for this reason, and its billed time has ended at this time.
+    Ended(CloseReason, Timestamp),
     /// The lease waits for its confirmation, or the tenant has closed it.
     Unwatched,
 }
@@ -36,7 +36,7 @@ pub(super) async fn read(
     keys: &[SpendingKey],
     history: &History,
     market: &mut Market,
-) -> Result<BTreeSet<u64>> {
+) -> Result<BTreeSet<WalletId>> {
     let mut live = Vec::new();
     let mut wallets = BTreeSet::new();
     for record in client.order_records().await? {
@@ -44,11 +44,11 @@ pub(super) async fn read(
         let Some(words) = record.lease else { continue };
         match phase(&words, market.now) {
             Phase::Live => live.push((id, words)),
-            Phase::Ended(reason, stopped_at) if !history.knows_end(id) => {
+            Phase::Ended(reason, stopped_at) if !history.knows_end(LeaseId(id)) => {
                 market.ends.push(EndedLease {
-                    id,
+                    id: LeaseId(id),
                     name: None,
-                    provider: words.provider,
+                    provider: ProviderId(words.provider),
                     is_replica: false,
                     reason,
                     stopped_at,
@@ -73,9 +73,9 @@ pub(super) async fn read(
         // A lease that has closed since is an end of the next look.
         let Some(summary) = overview.list.leases.iter().find(|summary| summary.order == id) else { continue };
         let Some(mut health) = overview.health_of(summary) else { continue };
-        health.replica_of = replicas.get(&id).cloned();
+        health.replica_of = replicas.get(&LeaseId(id)).cloned();
         if summary.access == Access::Owner && !overview.key_names.contains_key(&words.wallet) {
-            own_wallets.insert(words.wallet);
+            own_wallets.insert(WalletId(words.wallet));
         }
         // The overview asks only about the newest leases.
         let was_asked = summary.services.is_some() || summary.provider_error.is_some();
@@ -88,15 +88,14 @@ pub(super) async fn read(
 
 /// What the chain says of a lease. A lease past its deadline has ended also while nobody has closed it, as when its
 /// provider is dead.
-fn phase(words: &LeaseWords, now: u64) -> Phase {
+fn phase(words: &LeaseWords, now: Timestamp) -> Phase {
+    let end = Timestamp::from_secs(words.end);
     match (words.lease_state(), words.close_reason()) {
-        (Some(LeaseState::Active), _) if now >= words.end => Phase::Ended(CloseReason::Expired, words.end),
+        (Some(LeaseState::Active), _) if now >= end => Phase::Ended(CloseReason::Expired, end),
         (Some(LeaseState::Active | LeaseState::Paused), _) => Phase::Live,
-        (Some(LeaseState::Pending), _) if now > words.end => {
-            Phase::Ended(CloseReason::NotConfirmed, words.end)
-        }
+        (Some(LeaseState::Pending), _) if now > end => Phase::Ended(CloseReason::NotConfirmed, end),
         (Some(LeaseState::Closed), Some(reason)) if reason != CloseReason::TenantClosed => {
-            let stopped_at = if words.stopped_at == 0 { words.end } else { words.stopped_at };
+            let stopped_at = if words.stopped_at == 0 { end } else { Timestamp::from_secs(words.stopped_at) };
             Phase::Ended(reason, stopped_at)
         }
         _ => Phase::Unwatched,
@@ -104,13 +103,13 @@ fn phase(words: &LeaseWords, now: u64) -> Phase {
 }
 
 /// The orders that controllers have placed for replicas in some wallets, with the names of their services.
-async fn replicas(keys: &[SpendingKey], wallets: &BTreeSet<u64>) -> Result<BTreeMap<u64, String>> {
+async fn replicas(keys: &[SpendingKey], wallets: &BTreeSet<u64>) -> Result<BTreeMap<LeaseId, String>> {
     let mut orders = BTreeMap::new();
     for key in keys.iter().filter(|key| wallets.contains(&key.wallet())) {
         for group in key.groups().await? {
             if let Some(service) = groups::service_of(group) {
-                orders
-                    .extend(key.orders_of(group, 0).await?.into_iter().map(|order| (order, service.clone())));
+                let ids = key.orders_of(group, 0).await?;
+                orders.extend(ids.into_iter().map(|id| (LeaseId(id), service.clone())));
             }
         }
     }
@@ -131,7 +130,7 @@ async fn live_lease(
         }
     }
     let daily_rent = words.rate().extension_cost(0, DAY, words.decimals, words.payer_fee);
-    LiveLease { health, wallet: words.wallet, token: words.token, daily_rent, will_renew }
+    LiveLease { health, wallet: WalletId(words.wallet), token: words.token, daily_rent, will_renew }
 }
 
 async fn ask_provider(client: &Client, lease: u64) -> Result<Vec<ServiceSummary>, String> {
@@ -148,14 +147,15 @@ mod tests {
     fn a_lease_has_ended_when_it_is_closed_by_others_or_past_its_end() {
         use CloseReason::{CrashLoop, Expired, NotConfirmed, TenantClosed};
         use LeaseState::{Active, Closed, Paused, Pending};
+        let at = Timestamp::from_secs;
         for (state, reason, now, expected) in [
             (Active, CloseReason::None, 999, Phase::Live),
-            (Active, CloseReason::None, 1_000, Phase::Ended(Expired, 1_000)),
+            (Active, CloseReason::None, 1_000, Phase::Ended(Expired, at(1_000))),
             (Paused, CloseReason::None, 2_000, Phase::Live),
             (Pending, CloseReason::None, 1_000, Phase::Unwatched),
-            (Pending, CloseReason::None, 1_001, Phase::Ended(NotConfirmed, 1_000)),
+            (Pending, CloseReason::None, 1_001, Phase::Ended(NotConfirmed, at(1_000))),
             (Closed, TenantClosed, 600, Phase::Unwatched),
-            (Closed, CrashLoop, 600, Phase::Ended(CrashLoop, 500)),
+            (Closed, CrashLoop, 600, Phase::Ended(CrashLoop, at(500))),
         ] {
             let words = LeaseWords {
                 state: state.code(),
@@ -164,7 +164,7 @@ mod tests {
                 stopped_at: 500,
                 ..LeaseWords::default()
             };
-            assert_eq!(phase(&words, now), expected, "{state} {reason} at {now}");
+            assert_eq!(phase(&words, at(now)), expected, "{state} {reason} at {now}");
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use std::collections::VecDeque;
 
-use iono_service_rules::{Bidders, EndCause, Ended, ProviderId, ReplicaId, Version};
+use iono_primitives::{LeaseId, ProviderId};
+use iono_service_rules::{Bidders, EndCause, Ended, Version};
 use iono_time::HOUR;
 
 use super::market::Workload;
@@ -36,15 +37,15 @@ pub(super) enum Call {
         max_leases: u32,
     },
     Extend {
-        id: ReplicaId,
+        id: LeaseId,
         secs: u64,
     },
     Update {
-        id: ReplicaId,
+        id: LeaseId,
         version: Version,
     },
     Close {
-        id: ReplicaId,
+        id: LeaseId,
     },
 }
 
@@ -65,7 +66,7 @@ pub(super) enum Stage {
 /// An order, or its lease.
 #[derive(Debug)]
 pub(super) struct Rental {
-    pub(super) id: ReplicaId,
+    pub(super) id: LeaseId,
     pub(super) version: Version,
     pub(super) bidders: Bidders,
     pub(super) stage: Stage,
@@ -170,12 +171,12 @@ impl Chain {
         }
     }
 
-    pub(super) fn rental(&self, id: ReplicaId) -> Option<&Rental> {
+    pub(super) fn rental(&self, id: LeaseId) -> Option<&Rental> {
         self.rentals.iter().find(|rental| rental.id == id)
     }
 
     /// Ends an order or a lease, and frees what it has not used.
-    pub(super) fn end(&mut self, id: ReplicaId, cause: EndCause, lease_secs: u64, now: u64) {
+    pub(super) fn end(&mut self, id: LeaseId, cause: EndCause, lease_secs: u64, now: u64) {
         let Some(position) = self.rentals.iter().position(|rental| rental.id == id) else { return };
         let mut rental = self.rentals.remove(position);
         let unused = match rental.stage {

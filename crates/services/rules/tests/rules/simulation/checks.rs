@@ -4,13 +4,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules::{
-    Action, Claim, CloseReason, Decision, Health, Observation, Phase, ProviderId, ReplicaId, Settings,
-    Version,
+    Action, Claim, CloseReason, Decision, Health, Observation, Phase, Settings, Version,
 };
 use iono_time::MINUTE;
 
-use super::chain::{self, Claimant, Stage};
+use super::chain;
+use super::chain::{Claimant, Stage};
 use super::controller::{Controller, request_secs};
 use super::market::{Conduct, Image, Seller};
 use super::updates::UpdateChecks;
@@ -25,11 +26,11 @@ const MAX_FAILED_PROVIDERS: usize = 3;
 /// What one run of a controller has done so far.
 #[derive(Default)]
 pub(super) struct Checks {
-    closed: BTreeSet<ReplicaId>,
+    closed: BTreeSet<LeaseId>,
     /// The replicas that it has seen serving.
-    seen_serving: BTreeSet<ReplicaId>,
+    seen_serving: BTreeSet<LeaseId>,
     /// Since when each lease has been billed without serving, while the controller could have closed it.
-    idle_since: BTreeMap<ReplicaId, u64>,
+    idle_since: BTreeMap<LeaseId, u64>,
     /// The providers at which it has seen a version fail to start, by version and attempt.
     failed_providers: BTreeMap<(Version, u64), BTreeSet<ProviderId>>,
     /// The number of the last order before the one that it has placed since its link was cut.
@@ -83,7 +84,7 @@ impl Checks {
     /// A healthy replica is closed only with open eyes, after its requests, and while enough others serve.
     fn check_close(
         &mut self,
-        id: ReplicaId,
+        id: LeaseId,
         reason: CloseReason,
         controller: &Controller,
         decision: &Decision,
@@ -115,7 +116,7 @@ impl Checks {
             return Err(format!("the healthy replica {id} is closed without draining: {reason:?}"));
         };
         let is_busy = world.load > 0 && world.now < draining_since + request_secs(id);
-        if is_busy && world.now < draining_since + world.settings.times.drain_secs {
+        if is_busy && world.now < draining_since + world.settings.times.drain.as_secs() {
             return Err(format!("replica {id} is closed while it has time to finish a request"));
         }
         let others = world.healthy().filter(|other| !decision.draining.contains(&other.id)).count();
@@ -144,12 +145,12 @@ impl Checks {
                 .chain
                 .rentals
                 .iter()
-                .any(|rental| rental.id > last_before && rental.workload.started_at.is_none())
+                .any(|rental| rental.id.0 > last_before && rental.workload.started_at.is_none())
             && !world
                 .chain
                 .rentals
                 .iter()
-                .any(|rental| rental.id > last_before && self.closed.contains(&rental.id))
+                .any(|rental| rental.id.0 > last_before && self.closed.contains(&rental.id))
         {
             return Err("a partitioned controller orders a second replacement".to_owned());
         }
@@ -194,8 +195,11 @@ impl Checks {
             }
             let idle_secs = world.now - *self.idle_since.entry(replica.id).or_insert(world.now);
             let has_served = self.seen_serving.contains(&replica.id);
-            let allowed_secs =
-                if has_served { times.abandon_secs } else { times.abandon_secs.max(times.start_secs) };
+            let allowed_secs = if has_served {
+                times.abandon.as_secs()
+            } else {
+                times.abandon.as_secs().max(times.start.as_secs())
+            };
             if idle_secs > allowed_secs + SLACK_SECS {
                 return Err(format!(
                     "lease {} has been billed for {idle_secs} s without serving",
@@ -213,8 +217,9 @@ fn check_money(decision: &Decision, world: &World) -> Result<(), Violation> {
     let mut amount = 0;
     for action in &decision.actions {
         match *action {
-            Action::Order { .. } => amount += chain::order_reserve(world.settings.times.lease_secs),
-            Action::Extend { replica, secs } => {
+            Action::Order { .. } => amount += chain::order_reserve(world.settings.times.lease.as_secs()),
+            Action::Extend { replica, duration } => {
+                let secs = duration.as_secs();
                 let rental =
                     world.chain.rental(replica).ok_or_else(|| format!("the ended {replica} is extended"))?;
                 if matches!(rental.stage, Stage::Running { ends_at } if ends_at + secs > key.expires_at) {

@@ -1,15 +1,19 @@
 //! One run of a controller: the loop around the rules, with the habits that the crate's first page lists.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use iono_primitives::LeaseId;
 use iono_service_rules::{
     Action, ChainView, Claim, Decision, Eligibility, Funds, Health, KeyState, LastOrder, Lease, Memory,
-    Observation, Phase, Placement, Provider, Replica, ReplicaId, Version, decide,
+    Observation, Phase, Placement, Provider, Replica, Version, decide,
 };
+use iono_time::Timestamp;
 use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 
-use super::chain::{self, Call, Claimant, ORDER_DEPOSIT, Rental, RunId, Stage};
+use super::chain;
+use super::chain::{Call, Claimant, ORDER_DEPOSIT, Rental, RunId, Stage};
 use super::market::{Conduct, Damage, Seller};
 use super::updates::needs_another_lease;
 use super::world::World;
@@ -35,7 +39,7 @@ pub(super) struct Controller {
     /// Number of the chain's ended orders that it has reported.
     ended_seen: usize,
     /// Since when the gateway has kept requests from each draining replica.
-    pub(super) draining_since: BTreeMap<ReplicaId, u64>,
+    pub(super) draining_since: BTreeMap<LeaseId, u64>,
 }
 
 impl Controller {
@@ -72,7 +76,7 @@ impl Controller {
             send_manifests(world);
         }
         let observation = Observation {
-            now: world.now.wrapping_add(self.clock_error_secs),
+            now: Timestamp::from_secs(world.now.wrapping_add(self.clock_error_secs)),
             chain: world.has_chain().then(|| self.view(world, can_probe)),
             peak_requests: if world.has_link() { world.load } else { 0 },
             reaches_providers: world.has_link() && world.sellers.iter().any(Seller::answers),
@@ -90,8 +94,8 @@ impl Controller {
         for action in &decision.actions {
             match *action {
                 Action::Close { replica, .. } => self.send_once(world, replica, Call::Close { id: replica }),
-                Action::Extend { replica, secs } => {
-                    self.send_once(world, replica, Call::Extend { id: replica, secs })
+                Action::Extend { replica, duration } => {
+                    self.send_once(world, replica, Call::Extend { id: replica, secs: duration.as_secs() })
                 }
                 Action::Update { replica, version } => {
                     self.send_once(world, replica, Call::Update { id: replica, version })
@@ -128,7 +132,7 @@ impl Controller {
         }
     }
 
-    fn send_once(&self, world: &mut World, replica: ReplicaId, call: Call) {
+    fn send_once(&self, world: &mut World, replica: LeaseId, call: Call) {
         let is_for_replica = |call: &Call| matches!(call, Call::Close { id } | Call::Extend { id, .. } | Call::Update { id, .. } if *id == replica);
         if !self.is_sending(world, is_for_replica) && world.now >= world.outages.sends {
             world.send(self.run, call);
@@ -168,12 +172,12 @@ impl Controller {
             key: match key.expires_at.saturating_sub(world.now) {
                 _ if key.is_revoked => KeyState::Revoked,
                 0 => KeyState::Expired,
-                secs_left => KeyState::Valid { secs_left },
+                secs_left => KeyState::Valid { time_left: Duration::from_secs(secs_left) },
             },
             funds: Funds {
                 limit_left: key.limit_left(world.now),
                 balance: key.balance,
-                order_reserve: chain::order_reserve(world.settings.times.lease_secs),
+                order_reserve: chain::order_reserve(world.settings.times.lease.as_secs()),
                 order_deposit: ORDER_DEPOSIT,
                 transactions_left: key.transactions_left,
             },
@@ -203,8 +207,8 @@ impl Controller {
                     if is_probed { rental.workload.health(seller, world.now) } else { Health::Unreachable };
                 Phase::Running(Lease {
                     provider,
-                    age_secs: world.now - rental.since,
-                    secs_left: ends_at.saturating_sub(world.now),
+                    age: Duration::from_secs(world.now - rental.since),
+                    time_left: Duration::from_secs(ends_at.saturating_sub(world.now)),
                     hourly_cost: rental.hourly_price,
                     can_extend: !is_draining,
                     has_notice: is_draining && is_probed,
@@ -221,18 +225,18 @@ impl Controller {
 }
 
 /// The number of a replica stands in for chance here and below, so that each replica keeps its own delays.
-fn probe_lag_secs(id: ReplicaId) -> u64 {
-    id * 7 % MAX_PROBE_LAG_SECS
+fn probe_lag_secs(id: LeaseId) -> u64 {
+    id.0 * 7 % MAX_PROBE_LAG_SECS
 }
 
 /// How long the requests of a replica take.
-pub(super) fn request_secs(id: ReplicaId) -> u64 {
-    id * 37 % MAX_REQUEST_SECS
+pub(super) fn request_secs(id: LeaseId) -> u64 {
+    id.0 * 37 % MAX_REQUEST_SECS
 }
 
 fn send_manifests(world: &mut World) {
     for rental in &mut world.chain.rentals {
-        let provider_answers = rental.provider.is_some_and(|id| world.sellers[id as usize].answers());
+        let provider_answers = rental.provider.is_some_and(|id| world.sellers[id.0 as usize].answers());
         let is_running = matches!(rental.stage, Stage::Running { .. });
         if is_running && provider_answers && rental.workload.started_at.is_none() {
             rental.workload.started_at = Some(world.now);

@@ -192,7 +192,7 @@ impl History {
         let is_shared =
             self.status.as_ref().is_some_and(|status| status.also.contains(&State::SharedProvider));
         let orders_before = self.world.chain.order_count;
-        self.run_for(self.world.settings.times.lease_secs)?;
+        self.run_for(self.world.settings.times.lease.as_secs())?;
         if !is_shared && self.world.chain.order_count > orders_before {
             return Err("a service at its target places an order".to_owned());
         }

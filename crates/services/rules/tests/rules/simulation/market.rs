@@ -1,6 +1,7 @@
 //! The providers, and how the versions of a service behave on them.
 
-use iono_service_rules::{Health, Problem, ProviderId};
+use iono_primitives::ProviderId;
+use iono_service_rules::{Health, Problem};
 use iono_time::MINUTE;
 
 /// Seconds for which a crashing workload is up, and then down.

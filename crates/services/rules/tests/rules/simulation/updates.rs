@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use iono_service_rules::{Action, Decision, Health, Problem, ReplicaId, Rollout, Version};
+use iono_primitives::LeaseId;
+use iono_service_rules::{Action, Decision, Health, Problem, Rollout, Version};
 
 use super::chain::Rental;
 use super::controller::{Controller, request_secs};
@@ -52,7 +53,7 @@ impl Rental {
 
 impl World {
     /// The chain names another version for a lease.
-    pub(super) fn agree_on(&mut self, id: ReplicaId, version: Version) {
+    pub(super) fn agree_on(&mut self, id: LeaseId, version: Version) {
         if let Some(rental) = self.chain.rentals.iter_mut().find(|rental| rental.id == id) {
             rental.version = version;
             rental.replacement = Some(Replacement::Unsent);
@@ -60,7 +61,7 @@ impl World {
     }
 
     /// A provider gets the manifest that the chain names.
-    pub(super) fn send_manifest(&mut self, id: ReplicaId) {
+    pub(super) fn send_manifest(&mut self, id: LeaseId) {
         let Some(rental) = self.chain.rental(id) else { return };
         let is_reached =
             self.has_link() && self.health(rental).is_some_and(|health| health != Health::Unreachable);
@@ -94,11 +95,11 @@ impl World {
 #[derive(Default)]
 pub(super) struct UpdateChecks {
     /// The version of each lease when it was last seen.
-    versions: BTreeMap<ReplicaId, Version>,
+    versions: BTreeMap<LeaseId, Version>,
     /// The versions that never start, and the attempts in which a lease has got them.
     tried: BTreeSet<(Version, u64)>,
     /// For how long each replica's requests have waited for a version, while the controller could see and act.
-    held_secs: BTreeMap<(ReplicaId, Version), u64>,
+    held_secs: BTreeMap<(LeaseId, Version), u64>,
     checked_at: u64,
 }
 
@@ -175,7 +176,7 @@ fn is_moved_needlessly(version: Version, world: &World) -> bool {
 
 /// Containers that serve are replaced only after the gateway has stopped sending them requests, and those that they have
 /// are over or have had their time.
-fn check_drain(id: ReplicaId, controller: &Controller, world: &World) -> Result<(), Violation> {
+fn check_drain(id: LeaseId, controller: &Controller, world: &World) -> Result<(), Violation> {
     let rental = world.chain.rental(id).ok_or_else(|| format!("the ended {id} gets a manifest"))?;
     // Among other faults, the drain may have been that of an earlier run, or be cut short by the end of the version's time.
     if !world.has_only_updates || world.health(rental) != Some(Health::Serving) {

@@ -9,9 +9,9 @@
 use std::time::Duration;
 
 use iono_health::{About, Change, Finding, Kind, Timing, Tracker, Visibility};
-use iono_service_rules::health::{self, DATA_LOST, NO_CONTROLLER, NOTHING_SERVES, Outages, Vitals};
-use iono_service_rules::{Decision, State, Trial};
-use iono_time::{DAY, MINUTE};
+use iono_service_rules::health::{DATA_LOST, NO_CONTROLLER, NOTHING_SERVES, Outages, Vitals};
+use iono_service_rules::{Decision, State, Trial, health};
+use iono_time::{MINUTE, Timestamp, days};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -23,7 +23,7 @@ use super::world::{Event, START, Violation, World};
 
 const SERVICE: &str = "chat";
 /// The defaults of `iono watch`.
-const TIMING: Timing = Timing { grace_period_seconds: 5 * MINUTE, reminder_seconds: Some(DAY) };
+const TIMING: Timing = Timing { grace_period: Duration::from_mins(5), reminder: Some(days(1)) };
 /// A controller saves its state this often.
 const SAVE_SECS: u64 = 30;
 
@@ -42,7 +42,7 @@ struct Folder {
     described_at: Option<u64>,
     decision: Option<Decision>,
     /// What its last status was made from, with the time of its clock.
-    reported: Option<(Vitals, u64)>,
+    reported: Option<(Vitals, Timestamp)>,
     /// Whether the run has had a step, and so has probed its replicas.
     has_probed: bool,
     outages: Outages,
@@ -69,7 +69,7 @@ pub(super) struct Watch {
     tracker: Tracker<Subject>,
     folder: Folder,
     data: Data,
-    acknowledged_loss: Option<u64>,
+    acknowledged_loss: Option<Timestamp>,
     has_clock_jumped: bool,
     outage: Option<Outage>,
     /// Whether a long outage has ended that no look has reported.
@@ -128,7 +128,7 @@ impl Watch {
         }
         if self.folder.described_at.is_none() {
             self.folder.described_at = Some(world.now);
-            self.folder.saved_outages = Outages::of_new_service(Some(world.now));
+            self.folder.saved_outages = Outages::of_new_service(Some(Timestamp::from_secs(world.now)));
             self.folder.outages = self.folder.saved_outages.clone();
         }
         let controller = controllers.find(|controller| controller.run == self.folder.run);
@@ -154,8 +154,8 @@ impl Watch {
 
     /// Lets the controller write its status. Returns the number of replicas that get its gateway's requests.
     fn report(&mut self, controller: &Controller, world: &mut World) -> u32 {
-        let clock = world.now.wrapping_add(controller.clock_error_secs);
-        self.has_clock_jumped |= clock != world.now;
+        let clock = Timestamp::from_secs(world.now.wrapping_add(controller.clock_error_secs));
+        self.has_clock_jumped |= clock.as_secs() != world.now;
         let is_in_charge = controller.has_claim(world) && world.has_link() && world.has_chain();
         if world.settings.has_volumes && is_in_charge && self.data.step(world, clock) {
             world.count(Event::DataLost);
@@ -191,13 +191,13 @@ impl Watch {
             let is_waking = folder.reported.iter().any(|(vitals, _)| vitals.states.contains(&State::Waking));
             self.outage.get_or_insert(begun).is_expected |= is_waking;
         } else if let Some(outage) = self.outage.take() {
-            let is_long = world.now - outage.since > TIMING.grace_period_seconds;
+            let is_long = world.now - outage.since > TIMING.grace_period.as_secs();
             self.owes_outage |= is_long && !outage.is_told && !outage.is_expected && !self.has_clock_jumped;
         }
     }
 
     fn look(&mut self, controller: Option<&Controller>, world: &mut World) -> Result<(), Violation> {
-        let now = world.now;
+        let now = Timestamp::from_secs(world.now);
         let may_be_replaced = |state: &State| matches!(state, State::Superseded | State::KeyRevoked);
         let is_replaced =
             self.folder.reported.iter().any(|(vitals, _)| vitals.states.iter().any(may_be_replaced));
@@ -231,7 +231,7 @@ impl Watch {
         }
 
         if is_read {
-            self.check_outage(now)?;
+            self.check_outage(world.now)?;
         }
         self.owes_outage &= !(has_told_outage || self.tracker.open().any(is_about_outage));
         if has_answered {
@@ -247,11 +247,11 @@ impl Watch {
             let since = self.folder.described_at.unwrap_or(world.now);
             return vec![(Subject::Service, health::no_controller(SERVICE, "", "").with_start(since))];
         };
-        let start_timeout = Duration::from_secs(world.settings.times.start_secs);
+        let start_timeout = world.settings.times.start;
         let mut findings =
             Vec::from_iter(self.folder.outages.finding(SERVICE, None, start_timeout, *written_at));
         if !has_answered {
-            let since = health::unattended_since(SERVICE, &findings, *written_at);
+            let since = health::unattended_since(SERVICE, &findings, *written_at).as_secs();
             return vec![(Subject::Service, health::no_controller(SERVICE, "", "").with_start(since))];
         }
         findings.extend(vitals.states.iter().filter_map(|state| health::of_state(SERVICE, *state, None)));
@@ -264,9 +264,9 @@ impl Watch {
         let is_open = self.tracker.open().any(is_about_outage);
         outage.is_told |= is_open;
         // With a wrong clock the grace period begins at a look, and anew when the controller stops or returns.
-        let restarted_grace_period = 2 * (TIMING.grace_period_seconds + 2 * (self.pause_secs + MINUTE));
+        let restarted_grace_period = 2 * (TIMING.grace_period.as_secs() + 2 * (self.pause_secs + MINUTE));
         let allowed_secs =
-            if self.has_clock_jumped { restarted_grace_period } else { TIMING.grace_period_seconds };
+            if self.has_clock_jumped { restarted_grace_period } else { TIMING.grace_period.as_secs() };
         let secs = now - outage.since;
         if secs > allowed_secs && !is_open {
             return Err(format!("nothing has served for {secs} s, and the watcher has not said so"));
@@ -296,7 +296,7 @@ impl Watch {
         if let Some(loss) = self.tracker.open().find(|finding| is_about(finding, DATA_LOST))
             && self.rng.random_ratio(1, 30)
         {
-            self.acknowledged_loss = loss.since;
+            self.acknowledged_loss = loss.since.map(Timestamp::from_secs);
             self.has_unacknowledged_loss = false;
         }
     }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use iono_service_rules::{
-    Bidders, CloseReason, EndCause, Health, Problem, ProviderId, ReplicaId, Settings, State, Version,
-};
+use iono_primitives::{LeaseId, ProviderId};
+use iono_service_rules::{Bidders, CloseReason, EndCause, Health, Problem, Settings, State, Version};
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 
+use super::chain;
 use super::chain::{
-    self, Call, Chain, Charge, Claimant, MAX_HOURLY_PRICE, ORDER_DEPOSIT, Rental, RunId, Stage, Transaction,
+    Call, Chain, Charge, Claimant, MAX_HOURLY_PRICE, ORDER_DEPOSIT, Rental, RunId, Stage, Transaction,
 };
 use super::faults::Fault;
 use super::market::{CRASH_LIMIT_SECS, Conduct, Image, PROVIDER_GRACE_PERIOD_SECS, Seller, Workload};
@@ -104,7 +104,7 @@ impl World {
     }
 
     pub(super) fn seller(&self, id: ProviderId) -> &Seller {
-        &self.sellers[id as usize]
+        &self.sellers[id.0 as usize]
     }
 
     /// The true health of a running lease.
@@ -124,9 +124,9 @@ impl World {
         self.chain.pool.push_back(Transaction { run, call, lands_at: self.now + delay_secs });
     }
 
-    pub(super) fn end(&mut self, id: ReplicaId, cause: EndCause) {
+    pub(super) fn end(&mut self, id: LeaseId, cause: EndCause) {
         self.trace(format_args!("{id} ends: {cause:?}"));
-        self.chain.end(id, cause, self.settings.times.lease_secs, self.now);
+        self.chain.end(id, cause, self.settings.times.lease.as_secs(), self.now);
     }
 
     /// Lets time pass. `live_runs` are the controllers that have not been killed.
@@ -137,7 +137,7 @@ impl World {
             return Ok(());
         }
         self.end_conducts();
-        let ids: Vec<ReplicaId> = self.chain.rentals.iter().map(|rental| rental.id).collect();
+        let ids: Vec<LeaseId> = self.chain.rentals.iter().map(|rental| rental.id).collect();
         for (position, id) in ids.into_iter().enumerate().rev() {
             if let Some(cause) = self.advance_rental(position) {
                 self.end(id, cause);
@@ -220,7 +220,7 @@ impl World {
     }
 
     fn confirm(&mut self, position: usize) {
-        let lease_secs = self.settings.times.lease_secs;
+        let lease_secs = self.settings.times.lease.as_secs();
         let rental = &mut self.chain.rentals[position];
         rental.stage = Stage::Running { ends_at: self.now + lease_secs };
         rental.since = self.now;
@@ -270,14 +270,14 @@ impl World {
             return false;
         }
         let mut charge = Charge::default();
-        let reserve = chain::order_reserve(self.settings.times.lease_secs);
+        let reserve = chain::order_reserve(self.settings.times.lease.as_secs());
         if self.chain.key.balance < ORDER_DEPOSIT || !self.chain.key.lock(&mut charge, reserve, self.now) {
             return false;
         }
         self.count(Event::Order);
         self.chain.order_count += 1;
         let rental = Rental {
-            id: self.chain.order_count,
+            id: LeaseId(self.chain.order_count),
             version,
             bidders,
             stage: Stage::Open,
@@ -292,10 +292,10 @@ impl World {
         true
     }
 
-    fn extend(&mut self, id: ReplicaId, secs: u64) {
+    fn extend(&mut self, id: LeaseId, secs: u64) {
         let Some(rental) = self.chain.rentals.iter_mut().find(|rental| rental.id == id) else { return };
         let is_draining =
-            rental.provider.is_some_and(|id| self.sellers[id as usize].conduct == Conduct::Draining);
+            rental.provider.is_some_and(|id| self.sellers[id.0 as usize].conduct == Conduct::Draining);
         if let Stage::Running { ends_at } = &mut rental.stage
             && !is_draining
             && self.chain.key.lock(&mut rental.charge, chain::rent(rental.hourly_price, secs), self.now)

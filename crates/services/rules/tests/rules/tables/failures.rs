@@ -1,5 +1,6 @@
 //! Failed replicas, a partitioned controller, and interruptions.
 
+use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules::{CloseReason, EndCause, Health, Memory, Phase, Problem, State};
 use iono_time::{HOUR, MINUTE};
 
@@ -105,10 +106,10 @@ fn a_partitioned_controller_closes_the_replacement_that_it_cannot_reach_and_trie
     let mut scene = Scene::steady(2, 2);
     scene.cut_link();
     scene.after(30);
-    let new = scene.add_in(OLD, Phase::Pending(3));
+    let new = scene.add_in(OLD, Phase::Pending(ProviderId(3)));
     scene.decide();
     let mut lease = *scene.lease(1);
-    lease.provider = 3;
+    lease.provider = ProviderId(3);
     scene.replica(new).phase = Phase::Running(lease);
     assert_eq!(scene.secs_until_close(HOUR), Some(5 * MINUTE));
     assert_eq!(closed(&scene.decide()), [(new, CloseReason::NeverStarted)]);
@@ -134,7 +135,7 @@ fn a_new_replica_is_given_up_sooner_if_its_provider_names_a_problem_or_is_gone()
 
 #[test]
 fn an_order_that_does_not_become_a_lease_is_given_up() {
-    for phase in [Phase::Ordered, Phase::Pending(1)] {
+    for phase in [Phase::Ordered, Phase::Pending(ProviderId(1))] {
         let mut scene = Scene::empty(1, 1);
         scene.add_in(OLD, phase);
         assert_eq!(scene.secs_until_close(HOUR), Some(10 * MINUTE), "{phase:?}");
@@ -200,7 +201,7 @@ fn a_replica_moves_when_its_provider_gives_notice_or_it_cannot_be_extended() {
         assert_eq!(ordered(&scene.decide()), Some(OLD));
         assert_eq!(scene.secs_until_close(HOUR), None);
         scene.add(OLD, 2, Health::Serving);
-        assert_eq!(scene.decide().draining, [1]);
+        assert_eq!(scene.decide().draining, [LeaseId(1)]);
         assert_eq!(closed(&scene.decide()), [(1, CloseReason::Moved)]);
     }
 }

@@ -3,12 +3,17 @@
 use std::time::Duration;
 
 use iono_health::{Finding, Severity};
-use iono_service_rules::State;
-use iono_service_rules::health::{self, Losses, Outage, Outages, Readiness, Vitals};
+use iono_primitives::LeaseId;
+use iono_service_rules::health::{Losses, Outage, Outages, Readiness, Vitals};
 use iono_service_rules::volume_handover::Roles;
-use iono_time::{DAY, HOUR, MINUTE};
+use iono_service_rules::{State, health};
+use iono_time::{DAY, HOUR, MINUTE, Timestamp};
 
-const START_TIMEOUT: Duration = Duration::from_secs(15 * MINUTE);
+const START_TIMEOUT: Duration = Duration::from_mins(15);
+
+fn at(unix_seconds: u64) -> Timestamp {
+    Timestamp::from_secs(unix_seconds)
+}
 
 fn vitals(state: State, serving: u32) -> Vitals {
     Vitals { states: vec![state], serving, is_needed: state != State::Idle }
@@ -17,19 +22,19 @@ fn vitals(state: State, serving: u32) -> Vitals {
 fn outages_after(moments: &[(u64, State, u32)]) -> Outages {
     let mut outages = Outages::default();
     for &(now, state, serving) in moments {
-        outages.note(&vitals(state, serving), now);
+        outages.note(&vitals(state, serving), at(now));
     }
     outages
 }
 
 fn roles(primary: u64, successor: Option<u64>) -> Roles {
-    Roles { primary: Some(primary), successor, is_lossy: false }
+    Roles { primary: Some(LeaseId(primary)), successor: successor.map(LeaseId), is_lossy: false }
 }
 
 /// The successor of `primary` gets its data, and takes over at `now`.
 fn hand_over(losses: &Losses, primary: u64, loss: Option<&str>, now: u64) -> Losses {
     let waiting = losses.after_handover(loss.map(str::to_owned));
-    waiting.after_change(roles(primary, Some(primary + 1)), roles(primary + 1, None), now)
+    waiting.after_change(roles(primary, Some(primary + 1)), roles(primary + 1, None), at(now))
 }
 
 fn text(finding: Option<Finding>) -> Option<String> {
@@ -40,7 +45,7 @@ fn text(finding: Option<Finding>) -> Option<String> {
 fn no_state_hides_that_nothing_serves() {
     for state in State::ALL.into_iter().filter(|state| ![State::Idle, State::Waking].contains(state)) {
         let outages = outages_after(&[(100, State::Ready, 1), (101, state, 0)]);
-        let finding = outages.finding("chat", None, START_TIMEOUT, 101).expect("nothing serves");
+        let finding = outages.finding("chat", None, START_TIMEOUT, at(101)).expect("nothing serves");
         assert_eq!((finding.severity, finding.since), (Severity::Critical, Some(100)), "{state:?}");
     }
 }
@@ -52,12 +57,12 @@ fn a_first_start_and_a_waking_are_no_alarm_within_the_start_timeout() {
     for moments in [&first_start[..], &waking] {
         let mut outages = outages_after(moments);
         let severity =
-            |now| outages.finding("chat", None, START_TIMEOUT, now).map(|finding| finding.severity);
+            |now| outages.finding("chat", None, START_TIMEOUT, at(now)).map(|finding| finding.severity);
         assert_eq!(
             [14 * MINUTE, 15 * MINUTE].map(severity),
             [Some(Severity::Info), Some(Severity::Critical)]
         );
-        outages.note(&vitals(State::Ready, 1), 10 * MINUTE);
+        outages.note(&vitals(State::Ready, 1), at(10 * MINUTE));
         assert_eq!(outages.past(), []);
     }
 }
@@ -67,10 +72,10 @@ fn an_outage_includes_the_time_without_a_controller_and_is_kept_for_a_day() {
     let file = serde_json::to_string(&outages_after(&[(100, State::Ready, 1)])).unwrap();
     let mut outages: Outages = serde_json::from_str(&file).unwrap();
     for (now, serving) in [(HOUR, 0), (HOUR + 5, 1), (HOUR + 6, 0), (HOUR + 60, 1)] {
-        outages.note(&vitals(State::Starting, serving), now);
+        outages.note(&vitals(State::Starting, serving), at(now));
     }
-    assert_eq!(outages.past(), [Outage { since: 100, until: HOUR + 5 }]);
-    outages.note(&vitals(State::Ready, 1), HOUR + 5 + DAY);
+    assert_eq!(outages.past(), [Outage { since: at(100), until: at(HOUR + 5) }]);
+    outages.note(&vitals(State::Ready, 1), at(HOUR + 5 + DAY));
     assert_eq!(outages.past(), []);
 }
 
@@ -79,11 +84,11 @@ fn a_loss_stays_through_updates_until_it_is_acknowledged() {
     let lost = hand_over(&Losses::default(), 1, Some("One."), 100);
     let updated = hand_over(&lost, 2, None, 200);
     assert_eq!(updated.finding("shop", None).and_then(|finding| finding.since), Some(100));
-    assert_eq!(updated.finding("shop", Some(100)), None);
+    assert_eq!(updated.finding("shop", Some(at(100))), None);
 
     let after_clock_went_back = hand_over(&updated, 3, Some("Two."), 50);
     assert_eq!(text(after_clock_went_back.finding("shop", None)).as_deref(), Some("Two. One."));
-    assert_eq!(text(after_clock_went_back.finding("shop", Some(100))).as_deref(), Some("Two."));
+    assert_eq!(text(after_clock_went_back.finding("shop", Some(at(100)))).as_deref(), Some("Two."));
 }
 
 #[test]
@@ -91,14 +96,17 @@ fn nothing_is_lost_unless_the_successor_takes_over() {
     let waiting = Losses::default().after_handover(Some("One.".to_owned()));
     let before = roles(1, Some(2));
     assert_eq!(waiting.finding("shop", None), None);
-    assert_eq!(waiting.after_change(before, before, 100), waiting);
-    assert_eq!(waiting.after_change(before, roles(1, None), 100), Losses::default());
+    assert_eq!(waiting.after_change(before, before, at(100)), waiting);
+    assert_eq!(waiting.after_change(before, roles(1, None), at(100)), Losses::default());
 }
 
 #[test]
 fn the_loss_in_a_released_record_is_a_finding() {
     let released: Losses = serde_json::from_str(r#"{"loss": "One."}"#).unwrap();
-    assert_eq!(text(released.settled(roles(2, None), 100).finding("shop", None)).as_deref(), Some("One."));
+    assert_eq!(
+        text(released.settled(roles(2, None), at(100)).finding("shop", None)).as_deref(),
+        Some("One.")
+    );
 }
 
 #[test]

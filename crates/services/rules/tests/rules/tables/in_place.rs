@@ -1,5 +1,8 @@
 //! Updates of a service with volumes.
 
+use std::time::Duration;
+
+use iono_primitives::LeaseId;
 use iono_service_rules::{
     Action, CloseReason, Decision, Health, Problem, ReplicaState, Rollout, State, Trial, Version,
 };
@@ -7,11 +10,11 @@ use iono_time::{HOUR, MINUTE};
 
 use super::scene::{CRASHES, HANGS, NEW, OLD, Scene, closed, ordered};
 
-const SEND_MANIFEST: Action = Action::SendManifest { replica: 1 };
+const SEND_MANIFEST: Action = Action::SendManifest { replica: LeaseId(1) };
 const STARTING: Rollout = Rollout::Starting(Problem::NoAnswer);
 
 fn update_to(version: Version) -> Action {
-    Action::Update { replica: 1, version }
+    Action::Update { replica: LeaseId(1), version }
 }
 
 /// A service with volumes whose owner has just asked for the new version.
@@ -56,13 +59,13 @@ fn a_replica_with_volumes_gets_the_new_version_in_its_lease_while_requests_wait(
 
     agree_on(&mut scene, NEW);
     let holding = scene.decide();
-    assert_eq!((holding.actions, holding.held), (vec![], vec![1]));
+    assert_eq!((holding.actions, holding.held), (vec![], vec![LeaseId(1)]));
     assert_eq!(scene.decide().actions, [SEND_MANIFEST]);
 
     for (rollout, health) in [(STARTING, Health::Serving), (STARTING, HANGS), (Rollout::Done, HANGS)] {
         set(&mut scene, rollout, health);
         let waiting = scene.after(15);
-        assert_eq!((waiting.actions, waiting.held), (vec![], vec![1]), "{rollout:?} {health:?}");
+        assert_eq!((waiting.actions, waiting.held), (vec![], vec![LeaseId(1)]), "{rollout:?} {health:?}");
         assert_eq!(waiting.status.trial, Trial::Untried, "an answer of the old containers does not count");
         assert_eq!(waiting.status.replicas[0].state, ReplicaState::Updating);
     }
@@ -130,7 +133,7 @@ fn a_version_that_does_not_serve_goes_back_within_a_minute() {
         (STARTING, HANGS, 2 * MINUTE, 4 * MINUTE),
     ] {
         let mut scene = updating(rollout, health);
-        scene.settings.times.grace_secs = grace_secs;
+        scene.settings.times.grace = Duration::from_secs(grace_secs);
         let secs = scene.secs_until(HOUR, |decision| !decision.actions.is_empty());
         assert_eq!(secs, Some(expected), "{rollout:?} {health:?}");
         let decision = scene.decide();
@@ -142,11 +145,11 @@ fn a_version_that_does_not_serve_goes_back_within_a_minute() {
 #[test]
 fn a_version_that_has_failed_is_not_tried_again_without_another_attempt() {
     let mut scene = updating(STARTING, HANGS);
-    assert_eq!(scene.after(MINUTE).held, [1], "requests wait for the way back");
+    assert_eq!(scene.after(MINUTE).held, [LeaseId(1)], "requests wait for the way back");
     agree_on(&mut scene, OLD);
     assert_eq!(scene.decide().actions, [SEND_MANIFEST]);
     set(&mut scene, Rollout::Done, Health::Serving);
-    assert_eq!(scene.decide().held, [0; 0]);
+    assert_eq!(scene.decide().held, []);
 
     scene.restart();
     scene.memory.end_pauses();
@@ -162,7 +165,7 @@ fn requests_do_not_wait_for_a_long_download() {
     assert_eq!(scene.secs_until(HOUR, |decision| decision.held.is_empty()), Some(10));
     assert_eq!(scene.after(10 * MINUTE).actions, []);
     set(&mut scene, STARTING, HANGS);
-    assert_eq!(scene.decide().held, [1]);
+    assert_eq!(scene.decide().held, [LeaseId(1)]);
     assert_eq!(scene.secs_until(HOUR, goes_back), Some(50));
 }
 
@@ -207,7 +210,7 @@ fn a_restarted_controller_takes_up_an_update_that_it_does_not_remember() {
     let mut scene = outdated();
     scene.memory = Default::default();
     agree_on(&mut scene, NEW);
-    assert_eq!(scene.decide().held, [1]);
+    assert_eq!(scene.decide().held, [LeaseId(1)]);
     assert_eq!(scene.decide().actions, [SEND_MANIFEST]);
     set(&mut scene, STARTING, HANGS);
     scene.restart();

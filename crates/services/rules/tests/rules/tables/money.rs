@@ -1,5 +1,8 @@
 //! Extensions, and what comes first when the limit, the balance or the ether is short.
 
+use std::time::Duration;
+
+use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules::{Health, KeyState, LimitNeeds, Phase, ReplicaCosts, State};
 use iono_time::{HOUR, MINUTE};
 
@@ -22,7 +25,7 @@ fn a_healthy_lease_is_extended_early_and_an_unseen_one_just_in_time() {
         (MINUTE, HANGS, false, None),
     ] {
         let mut scene = Scene::steady(1, 1);
-        scene.lease(1).secs_left = secs_left;
+        scene.lease(1).time_left = Duration::from_secs(secs_left);
         scene.lease(1).health = health;
         scene.reaches_providers = reaches_providers;
         let expected = Vec::from_iter(added_secs.map(|secs| (1, secs)));
@@ -36,9 +39,9 @@ fn no_lease_is_extended_at_a_draining_provider_or_beyond_the_key() {
         [(false, 99 * HOUR, vec![]), (true, 3 * HOUR, vec![(1, 2 * HOUR)]), (true, HOUR, vec![])]
     {
         let mut scene = Scene::steady(1, 1);
-        scene.lease(1).secs_left = HOUR;
+        scene.lease(1).time_left = Duration::from_hours(1);
         scene.lease(1).can_extend = can_extend;
-        scene.view.key = KeyState::Valid { secs_left: key_secs_left };
+        scene.view.key = KeyState::Valid { time_left: Duration::from_secs(key_secs_left) };
         assert_eq!(extended(&scene.decide()), expected);
     }
 }
@@ -53,8 +56,8 @@ fn short_money_is_shared_in_small_extensions() {
     ] {
         for shortage in [State::LimitReached, State::NoFunds] {
             let mut scene = Scene::steady(2, 2);
-            scene.lease(1).secs_left = HOUR;
-            scene.lease(2).secs_left = HOUR;
+            scene.lease(1).time_left = Duration::from_hours(1);
+            scene.lease(2).time_left = Duration::from_hours(1);
             let funds = &mut scene.view.funds;
             let short =
                 if shortage == State::LimitReached { &mut funds.limit_left } else { &mut funds.balance };
@@ -74,7 +77,7 @@ fn extensions_come_before_an_order() {
     {
         let mut scene = Scene::steady(1, 2);
         scene.settings.min_replicas = 2;
-        scene.lease(1).secs_left = HOUR;
+        scene.lease(1).time_left = Duration::from_hours(1);
         scene.view.funds.limit_left = limit_left;
         let decision = scene.decide();
         assert_eq!(extended(&decision), [(1, WHOLE_SECS)]);
@@ -90,7 +93,7 @@ fn growth_leaves_the_least_replicas_their_limit_for_a_day() {
         let enough = ORDER_RESERVE + QUARTER_COST + kept_hours * HOURLY_COST;
         for (limit_left, order) in [(enough, Some(OLD)), (enough - 1, None)] {
             let mut scene = Scene::steady(1, 4);
-            scene.lease(1).age_secs = age_secs;
+            scene.lease(1).age = Duration::from_secs(age_secs);
             scene.view.funds.limit_left = limit_left;
             scene.requests = 16;
             assert_eq!(ordered(&scene.after(10)), order, "{age_secs} {limit_left}");
@@ -103,14 +106,14 @@ fn a_replica_beyond_the_least_number_lapses_first_and_is_drained_before() {
     let mut scene = Scene::steady(2, 2);
     scene.settings.min_replicas = 1;
     scene.view.funds.limit_left = WHOLE_COST;
-    for (secs_left, draining) in [(2 * MINUTE + 1, vec![]), (2 * MINUTE, vec![2])] {
-        scene.lease(2).secs_left = secs_left;
+    for (secs_left, draining) in [(2 * MINUTE + 1, vec![]), (2 * MINUTE, vec![LeaseId(2)])] {
+        scene.lease(2).time_left = Duration::from_secs(secs_left);
         let decision = scene.decide();
         assert_eq!(decision.actions, []);
         assert_eq!(decision.draining, draining);
         assert_eq!(decision.status.state, State::LimitReached);
     }
-    scene.lease(1).secs_left = MINUTE;
+    scene.lease(1).time_left = Duration::from_mins(1);
     let decision = scene.decide();
     assert_eq!(extended(&decision), [(1, WHOLE_SECS)]);
     assert!(decision.draining.is_empty());
@@ -119,7 +122,7 @@ fn a_replica_beyond_the_least_number_lapses_first_and_is_drained_before() {
 #[test]
 fn the_reserve_of_a_pending_lease_is_no_shortage() {
     let mut scene = Scene::empty(2, 2);
-    scene.add_in(OLD, Phase::Pending(1));
+    scene.add_in(OLD, Phase::Pending(ProviderId(1)));
     scene.view.funds.limit_left = ORDER_RESERVE - 1;
     let decision = scene.decide();
     assert_eq!(ordered(&decision), None);
@@ -146,7 +149,7 @@ fn the_last_ether_is_kept_for_extensions_and_closes() {
     ] {
         let mut scene = Scene::steady(1, 2);
         scene.settings.min_replicas = 2;
-        scene.lease(1).secs_left = HOUR;
+        scene.lease(1).time_left = Duration::from_hours(1);
         scene.view.funds.transactions_left = transactions_left;
         let decision = scene.decide();
         assert_eq!(!extended(&decision).is_empty(), is_extended, "{transactions_left}");
@@ -162,6 +165,9 @@ fn a_daily_limit_has_to_cover_an_order_beside_the_running_replicas() {
     for (min_replicas, at_start, at_any_time) in
         [(0, 10_000, 10_950), (1, 10_000, 10_950), (3, 12_000, 14_850)]
     {
-        assert_eq!(LimitNeeds::of(costs, min_replicas, 6 * HOUR), LimitNeeds { at_start, at_any_time });
+        assert_eq!(
+            LimitNeeds::of(costs, min_replicas, Duration::from_hours(6)),
+            LimitNeeds { at_start, at_any_time }
+        );
     }
 }

@@ -1,5 +1,6 @@
 //! When the next order follows.
 
+use iono_primitives::ProviderId;
 use iono_service_rules::{EndCause, Health, LastOrder, Memory, Phase, State};
 use iono_time::{HOUR, MINUTE};
 
@@ -18,7 +19,7 @@ fn pauses_grow_with_each_setback_of_a_kind() {
     let doubling = [0, 0, 15, 30, 60, 120, 240, 480, 960, 1_800, 1_800];
     let cases: [(Setback, &[u64], State); 4] = [
         (|scene| scene.lose_order(EndCause::NoBids), &doubling, State::NoCapacity),
-        (|scene| scene.lose_order(EndCause::Provider(2)), &doubling, State::StartsFail),
+        (|scene| scene.lose_order(EndCause::Provider(ProviderId(2))), &doubling, State::StartsFail),
         (|scene| scene.last_order = LastOrder::Failed, &[0, 0, 15, 30, 60, 120, 120], State::OrdersFail),
         (|scene| scene.last_order = LastOrder::NoProvider, &[15, 15, 15], State::NoCapacity),
     ];
@@ -36,7 +37,7 @@ fn pauses_grow_with_each_setback_of_a_kind() {
 fn many_failures_at_once_make_one_short_pause() {
     let mut scene = lacking();
     for _ in 0..10 {
-        scene.lose_order(EndCause::Provider(2));
+        scene.lose_order(EndCause::Provider(ProviderId(2)));
     }
     assert_eq!(scene.secs_until_order(HOUR), Some(15));
 }
@@ -75,7 +76,7 @@ fn one_order_is_open_at_a_time() {
     for (last_order, phase, ordered_after) in [
         (LastOrder::Underway, None, None),
         (LastOrder::Settled, Some(Phase::Ordered), None),
-        (LastOrder::Settled, Some(Phase::Pending(1)), Some(0)),
+        (LastOrder::Settled, Some(Phase::Pending(ProviderId(1))), Some(0)),
     ] {
         let mut scene = Scene::empty(3, 3);
         scene.last_order = last_order;

@@ -1,5 +1,6 @@
 //! Which providers may bid.
 
+use iono_primitives::ProviderId;
 use iono_service_rules::{Bidders, CloseReason, Eligibility, EndCause, Health, State};
 use iono_time::HOUR;
 
@@ -20,8 +21,8 @@ fn each_order_without_a_bid_admits_the_next_worse_providers() {
     let mut scene = lacking();
     let lost = scene.add(OLD, 5, Health::Serving);
     scene.decide();
-    scene.end(lost, EndCause::Provider(5));
-    scene.lose_order(EndCause::Provider(6));
+    scene.end(lost, EndCause::Provider(ProviderId(5)));
+    scene.lose_order(EndCause::Provider(ProviderId(6)));
 
     let widening: [&[u32]; 7] = [
         &[2],
@@ -60,17 +61,17 @@ fn a_list_has_at_most_eight_providers_in_any_market() {
     // The size of the market, the providers that share the replica's region, those denied, and the list.
     for (size, in_region, denied, bidders) in [
         (9, 1, vec![], only(&[2, 3, 4, 5, 6, 7, 8, 9])),
-        (10, 1, vec![], Some(Bidders::AllBut(vec![1]))),
-        (10_000, 2, vec![77], Some(Bidders::AllBut(vec![1, 2, 77]))),
+        (10, 1, vec![], Some(Bidders::AllBut(vec![ProviderId(1)]))),
+        (10_000, 2, vec![77], Some(Bidders::AllBut(vec![ProviderId(1), ProviderId(2), ProviderId(77)]))),
         (10_000, 8, vec![9], only(&[10, 11, 12, 13, 14, 15, 16, 17])),
         (10_000, 5_000, vec![], only(&[5_001, 5_002, 5_003, 5_004, 5_005, 5_006, 5_007, 5_008])),
     ] {
         let mut providers = market(size);
         for provider in &mut providers {
-            if provider.id <= in_region {
+            if provider.id.0 <= in_region {
                 provider.region = 0;
             }
-            if denied.contains(&provider.id) {
+            if denied.contains(&provider.id.0) {
                 provider.eligibility = Eligibility::Denied;
             }
         }
@@ -84,15 +85,15 @@ fn a_deny_list_has_used_and_failed_providers_even_if_they_are_full_or_were_not_a
     providers[0].eligibility = Eligibility::CannotBid;
     providers[1].eligibility = Eligibility::CannotBid;
     let mut scene = lacking();
-    scene.lose_order(EndCause::Provider(500));
-    assert_eq!(scene.bidders(&providers), Some(Bidders::AllBut(vec![1, 500])));
+    scene.lose_order(EndCause::Provider(ProviderId(500)));
+    assert_eq!(scene.bidders(&providers), Some(Bidders::AllBut(vec![ProviderId(1), ProviderId(500)])));
 }
 
 #[test]
 fn a_failed_provider_is_remembered_for_six_hours() {
     for (secs, allowed) in [(6 * HOUR - 1, only(&[3])), (6 * HOUR, only(&[2, 3]))] {
         let mut scene = lacking();
-        scene.lose_order(EndCause::Provider(2));
+        scene.lose_order(EndCause::Provider(ProviderId(2)));
         scene.decide();
         scene.restart();
         scene.now += secs;

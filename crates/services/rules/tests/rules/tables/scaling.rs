@@ -1,5 +1,6 @@
 //! The number of replicas.
 
+use iono_primitives::LeaseId;
 use iono_service_rules::{CloseReason, Health, Memory, State};
 use iono_time::{HOUR, MINUTE};
 
@@ -103,14 +104,18 @@ fn an_idle_service_tries_a_new_version_with_one_replica_and_then_closes_it() {
     assert_eq!(ordered(&scene.decide()), Some(OLD));
     let id = scene.add(OLD, 1, Health::Serving);
     assert_eq!(scene.state(), State::Ready);
-    assert_eq!(scene.secs_until(HOUR, |decision| decision.draining == [id]), Some(10 * MINUTE));
+    assert_eq!(scene.secs_until(HOUR, |decision| decision.draining == [LeaseId(id)]), Some(10 * MINUTE));
     assert_eq!(closed(&scene.decide()), [(id, CloseReason::Surplus)]);
 }
 
 #[test]
 fn a_request_takes_a_draining_replica_back() {
     let mut scene = grown();
-    assert!(scene.secs_until(HOUR, |decision| decision.draining == [1, 2, 3]).is_some());
+    assert!(
+        scene
+            .secs_until(HOUR, |decision| decision.draining == [LeaseId(1), LeaseId(2), LeaseId(3)])
+            .is_some()
+    );
     scene.requests = 1;
-    assert_eq!(scene.decide().draining, [2, 3]);
+    assert_eq!(scene.decide().draining, [LeaseId(2), LeaseId(3)]);
 }

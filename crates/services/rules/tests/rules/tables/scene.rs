@@ -1,11 +1,16 @@
 //! A service whose observation a test changes by hand. Nothing carries out the decisions.
+//!
+//! The tables name leases and providers by plain numbers and count in seconds, which keeps their rows short.
 
+use std::time::Duration;
+
+use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules::{
     Action, Bidders, ChainView, Claim, CloseReason, Decision, Eligibility, EndCause, Ended, Funds, Health,
-    KeyState, LastOrder, Lease, Memory, Observation, Phase, Problem, Provider, ProviderId, Replica,
-    ReplicaId, Rollout, Settings, State, Times, Version, decide,
+    KeyState, LastOrder, Lease, Memory, Observation, Phase, Problem, Provider, Replica, Rollout, Settings,
+    State, Times, Version, decide, u64,
 };
-use iono_time::{DAY, HOUR, YEAR};
+use iono_time::{Timestamp, YEAR, days};
 
 pub(super) const OLD: Version = Version(1);
 pub(super) const NEW: Version = Version(2);
@@ -24,7 +29,7 @@ pub(super) struct Scene {
     pub(super) reaches_providers: bool,
     pub(super) requests: u32,
     pub(super) last_order: LastOrder,
-    last_id: ReplicaId,
+    last_id: u64,
 }
 
 impl Scene {
@@ -34,7 +39,7 @@ impl Scene {
         scene.settings.fallback = Some(OLD);
         for provider in 1..=min_replicas {
             let id = scene.add(OLD, provider, Health::Serving);
-            scene.lease(id).age_secs = 2 * DAY;
+            scene.lease(id).age = days(2);
         }
         assert_eq!(scene.actions_within(20), []);
         scene
@@ -60,7 +65,7 @@ impl Scene {
             order_deposit: 5_000,
             transactions_left: 1_000,
         };
-        let key = KeyState::Valid { secs_left: YEAR };
+        let key = KeyState::Valid { time_left: Duration::from_secs(YEAR) };
         Self {
             settings,
             memory: Memory::default(),
@@ -75,11 +80,11 @@ impl Scene {
     }
 
     /// Adds a lease that has just begun.
-    pub(super) fn add(&mut self, version: Version, provider: ProviderId, health: Health) -> ReplicaId {
+    pub(super) fn add(&mut self, version: Version, provider: u32, health: Health) -> u64 {
         let lease = Lease {
-            provider,
-            age_secs: 0,
-            secs_left: 6 * HOUR,
+            provider: ProviderId(provider),
+            age: Duration::ZERO,
+            time_left: Duration::from_hours(6),
             hourly_cost: HOURLY_COST,
             can_extend: true,
             has_notice: false,
@@ -92,17 +97,17 @@ impl Scene {
         self.add_in(version, Phase::Running(lease))
     }
 
-    pub(super) fn add_in(&mut self, version: Version, phase: Phase) -> ReplicaId {
+    pub(super) fn add_in(&mut self, version: Version, phase: Phase) -> u64 {
         self.last_id += 1;
-        self.view.replicas.push(Replica { id: self.last_id, version, phase });
+        self.view.replicas.push(Replica { id: LeaseId(self.last_id), version, phase });
         self.last_id
     }
 
-    pub(super) fn replica(&mut self, id: ReplicaId) -> &mut Replica {
-        self.view.replicas.iter_mut().find(|replica| replica.id == id).expect("the replica is open")
+    pub(super) fn replica(&mut self, id: u64) -> &mut Replica {
+        self.view.replicas.iter_mut().find(|replica| replica.id == LeaseId(id)).expect("the replica is open")
     }
 
-    pub(super) fn lease(&mut self, id: ReplicaId) -> &mut Lease {
+    pub(super) fn lease(&mut self, id: u64) -> &mut Lease {
         let Phase::Running(lease) = &mut self.replica(id).phase else { panic!("{id} is not running") };
         lease
     }
@@ -121,10 +126,10 @@ impl Scene {
     }
 
     /// Ends a replica. All later views list it as ended.
-    pub(super) fn end(&mut self, id: ReplicaId, cause: EndCause) {
+    pub(super) fn end(&mut self, id: u64, cause: EndCause) {
         let version = self.replica(id).version;
-        self.view.replicas.retain(|replica| replica.id != id);
-        self.view.ended.push(Ended { id, version, cause });
+        self.view.replicas.retain(|replica| replica.id != LeaseId(id));
+        self.view.ended.push(Ended { id: LeaseId(id), version, cause });
     }
 
     /// An order of the wanted version that ends before any view has shown it open.
@@ -141,7 +146,7 @@ impl Scene {
     /// Decides without letting time pass.
     pub(super) fn decide(&mut self) -> Decision {
         let observation = Observation {
-            now: self.now,
+            now: Timestamp::from_secs(self.now),
             chain: self.has_chain.then(|| self.view.clone()),
             peak_requests: self.requests,
             reaches_providers: self.reaches_providers,
@@ -208,13 +213,13 @@ pub(super) fn market(size: u16) -> Vec<Provider> {
     let provider = |id: u16| {
         let mut owner = [0; 20];
         owner[..2].copy_from_slice(&id.to_be_bytes());
-        Provider { id: id.into(), owner, region: id, eligibility: Eligibility::CanBid }
+        Provider { id: ProviderId(id.into()), owner, region: id, eligibility: Eligibility::CanBid }
     };
     (1..=size).map(provider).collect()
 }
 
-pub(super) fn only(providers: &[ProviderId]) -> Option<Bidders> {
-    Some(Bidders::Only(providers.to_vec()))
+pub(super) fn only(providers: &[u32]) -> Option<Bidders> {
+    Some(Bidders::Only(providers.iter().copied().map(ProviderId).collect()))
 }
 
 pub(super) fn ordered(decision: &Decision) -> Option<Version> {
@@ -224,17 +229,17 @@ pub(super) fn ordered(decision: &Decision) -> Option<Version> {
     })
 }
 
-pub(super) fn closed(decision: &Decision) -> Vec<(ReplicaId, CloseReason)> {
+pub(super) fn closed(decision: &Decision) -> Vec<(u64, CloseReason)> {
     let close = |action: &Action| match *action {
-        Action::Close { replica, reason } => Some((replica, reason)),
+        Action::Close { replica, reason } => Some((replica.0, reason)),
         _ => None,
     };
     decision.actions.iter().filter_map(close).collect()
 }
 
-pub(super) fn extended(decision: &Decision) -> Vec<(ReplicaId, u64)> {
+pub(super) fn extended(decision: &Decision) -> Vec<(u64, u64)> {
     let extension = |action: &Action| match *action {
-        Action::Extend { replica, secs } => Some((replica, secs)),
+        Action::Extend { replica, duration } => Some((replica.0, duration.as_secs())),
         _ => None,
     };
     decision.actions.iter().filter_map(extension).collect()

@@ -1,5 +1,8 @@
 //! Controllers that cannot act, and the words for each state.
 
+use std::time::Duration;
+
+use iono_primitives::LeaseId;
 use iono_service_rules::{Claim, CloseReason, Health, KeyState, Memory, Phase, State};
 use iono_time::{DAY, HOUR};
 
@@ -18,7 +21,7 @@ fn a_controller_without_the_chain_or_its_rights_sends_nothing() {
     for (change, state) in cases {
         let mut scene = Scene::steady(3, 3);
         scene.lease(1).health = HANGS;
-        scene.lease(2).secs_left = 1;
+        scene.lease(2).time_left = Duration::from_secs(1);
         change(&mut scene);
         assert_eq!(scene.actions_within(HOUR), [], "{state:?}");
         assert_eq!(scene.state(), state);
@@ -27,7 +30,7 @@ fn a_controller_without_the_chain_or_its_rights_sends_nothing() {
 
 #[test]
 fn a_drain_outlasts_a_few_failed_reads_of_the_chain() {
-    for (away_secs, draining) in [(30, vec![1]), (31, vec![])] {
+    for (away_secs, draining) in [(30, vec![LeaseId(1)]), (31, vec![])] {
         let mut scene = Scene::steady(1, 1);
         scene.settings.wanted = NEW;
         scene.add(NEW, 2, Health::Serving);
@@ -40,7 +43,10 @@ fn a_drain_outlasts_a_few_failed_reads_of_the_chain() {
 #[test]
 fn an_ended_service_closes_what_is_left_while_its_key_works() {
     for (key, expected) in [
-        (KeyState::Valid { secs_left: 1 }, vec![(1, CloseReason::Ended), (2, CloseReason::Ended)]),
+        (
+            KeyState::Valid { time_left: Duration::from_secs(1) },
+            vec![(1, CloseReason::Ended), (2, CloseReason::Ended)],
+        ),
         (KeyState::Revoked, vec![]),
     ] {
         let mut scene = Scene::steady(1, 1);
@@ -57,7 +63,7 @@ fn an_ended_service_closes_what_is_left_while_its_key_works() {
 fn the_owner_is_warned_three_days_before_the_key_expires() {
     for (secs_left, also) in [(3 * DAY, vec![]), (3 * DAY - 1, vec![State::KeyExpiring])] {
         let mut scene = Scene::steady(1, 1);
-        scene.view.key = KeyState::Valid { secs_left };
+        scene.view.key = KeyState::Valid { time_left: Duration::from_secs(secs_left) };
         let status = scene.decide().status;
         assert_eq!(status.state, State::Ready);
         assert_eq!(status.also, also);

@@ -1,12 +1,13 @@
 //! Rolling updates, and versions that fail.
 
+use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules::{CloseReason, EndCause, Health, Problem, State, Trial};
 use iono_time::{HOUR, MINUTE};
 
 use super::scene::{CRASHES, HANGS, NEW, OLD, Scene, closed, market, only, ordered};
 
 fn crash_at(scene: &mut Scene, provider: u32) {
-    scene.lose_order(EndCause::Workload(provider, Problem::Crashes));
+    scene.lose_order(EndCause::Workload(ProviderId(provider), Problem::Crashes));
     scene.decide();
 }
 
@@ -25,7 +26,7 @@ fn an_update_replaces_as_many_replicas_at_once_as_the_surge_allows() {
         assert_eq!(scene.actions_within(10 * MINUTE), []);
 
         scene.lease(started[0]).health = Health::Serving;
-        assert_eq!(scene.decide().draining, [3]);
+        assert_eq!(scene.decide().draining, [LeaseId(3)]);
         assert_eq!(closed(&scene.decide()), [(3, CloseReason::Outdated)]);
         assert_eq!(ordered(&scene.decide()), Some(NEW));
     }
@@ -39,7 +40,7 @@ fn a_replica_is_closed_when_its_requests_are_over_or_after_the_drain_time() {
         scene.lease(1).requests = requests;
         scene.add(NEW, 2, Health::Serving);
         let first = scene.decide();
-        assert_eq!(first.draining, [1]);
+        assert_eq!(first.draining, [LeaseId(1)]);
         assert_eq!(first.actions, []);
         assert_eq!(scene.secs_until_close(HOUR), Some(closed_after));
     }
@@ -47,7 +48,7 @@ fn a_replica_is_closed_when_its_requests_are_over_or_after_the_drain_time() {
 
 #[test]
 fn a_drain_is_called_off_when_the_new_replica_fails_but_a_close_is_not() {
-    for (requests, draining) in [(1, vec![]), (0, vec![1])] {
+    for (requests, draining) in [(1, vec![]), (0, vec![LeaseId(1)])] {
         let mut scene = Scene::steady(1, 1);
         scene.settings.wanted = NEW;
         scene.lease(1).requests = requests;
@@ -60,8 +61,8 @@ fn a_drain_is_called_off_when_the_new_replica_fails_but_a_close_is_not() {
 
 #[test]
 fn a_version_is_rejected_when_it_fails_alike_at_two_providers_or_four_times() {
-    let crash = |provider| EndCause::Workload(provider, Problem::Crashes);
-    let no_image = |provider| EndCause::Workload(provider, Problem::ImageUnavailable);
+    let crash = |provider| EndCause::Workload(ProviderId(provider), Problem::Crashes);
+    let no_image = |provider| EndCause::Workload(ProviderId(provider), Problem::ImageUnavailable);
     for (ends, trial) in [
         (vec![crash(2)], Trial::Untried),
         (vec![crash(2), crash(3)], Trial::Rejected),
@@ -69,7 +70,7 @@ fn a_version_is_rejected_when_it_fails_alike_at_two_providers_or_four_times() {
         (vec![crash(2), no_image(3), crash(4)], Trial::Rejected),
         (vec![crash(2); 3], Trial::Untried),
         (vec![crash(2); 4], Trial::Rejected),
-        (vec![EndCause::Provider(2), EndCause::Provider(3)], Trial::Untried),
+        (vec![EndCause::Provider(ProviderId(2)), EndCause::Provider(ProviderId(3))], Trial::Untried),
         (vec![EndCause::NoBids; 5], Trial::Untried),
     ] {
         let mut scene = Scene::steady(1, 1);
@@ -163,7 +164,7 @@ fn another_up_tries_a_rejected_version_again() {
 fn a_version_gets_its_second_try_at_another_provider_even_if_that_has_failed_before() {
     let mut scene = Scene::empty(1, 1);
     scene.decide();
-    scene.lose_order(EndCause::Provider(2));
+    scene.lose_order(EndCause::Provider(ProviderId(2)));
     crash_at(&mut scene, 1);
     assert_eq!(scene.bidders(&market(2)), only(&[2]));
     scene.settings.wanted = NEW;

@@ -3,7 +3,7 @@ use iono_client::Address;
 use super::*;
 
 fn message(text: &str) -> Message {
-    Message { text: text.to_owned(), ..Message::test(Address::ZERO, 0) }
+    Message { text: text.to_owned(), ..Message::test(Address::ZERO, iono_time::Timestamp::EPOCH) }
 }
 
 #[test]

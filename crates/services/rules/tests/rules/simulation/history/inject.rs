@@ -79,7 +79,7 @@ impl History {
     }
 
     fn duration_of(&mut self, fault: Fault) -> u64 {
-        let paid_ahead_secs = self.world.settings.times.lease_secs / 2;
+        let paid_ahead_secs = self.world.settings.times.lease.as_secs() / 2;
         match (self.plot, fault) {
             (Plot::Harmless(_), Fault::ProviderDrains) => FAIR_NOTICE_SECS,
             (Plot::Harmless(_), Fault::LinkCut) => self.random_secs(&[MINUTE, 20 * MINUTE, 2 * HOUR]),
@@ -95,7 +95,7 @@ impl History {
         let world = &mut self.world;
         let used = world.chain.rentals.choose(&mut world.rng).and_then(|rental| rental.provider);
         let position = match used {
-            Some(provider) if world.rng.random_bool(0.8) => provider as usize,
+            Some(provider) if world.rng.random_bool(0.8) => provider.0 as usize,
             _ => world.rng.random_range(0..world.sellers.len()),
         };
         world.trace(format_args!("provider {position} is hit"));
@@ -121,7 +121,8 @@ impl History {
         self.mend_at = Some(until);
         let world = &mut self.world;
         let key = &mut world.chain.key;
-        let few_orders = world.rng.random_range(0..3 * chain::order_reserve(world.settings.times.lease_secs));
+        let few_orders =
+            world.rng.random_range(0..3 * chain::order_reserve(world.settings.times.lease.as_secs()));
         match fault {
             Fault::LimitLowered => key.daily_limit = key.daily_limit - key.limit_left(world.now) + few_orders,
             Fault::BalanceWithdrawn => key.balance = few_orders,

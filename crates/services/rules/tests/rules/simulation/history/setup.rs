@@ -1,7 +1,9 @@
 //! The market and the service with which a history begins.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use iono_primitives::ProviderId;
 use iono_service_rules::{Memory, Problem, Settings, Times, Version};
 use iono_time::HOUR;
 use rand::rngs::StdRng;
@@ -9,7 +11,8 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::{History, Plot};
-use crate::simulation::chain::{self, Chain, Key, MAX_HOURLY_PRICE};
+use crate::simulation::chain;
+use crate::simulation::chain::{Chain, Key, MAX_HOURLY_PRICE};
 use crate::simulation::faults::Fault;
 use crate::simulation::market::{Conduct, Image, Seller};
 use crate::simulation::watch::Watch;
@@ -75,8 +78,11 @@ fn settings(plot: Plot, rng: &mut StdRng) -> Settings {
     };
     // Most histories have short leases, so that extensions meet their faults.
     let has_default_lease = plot == Plot::TightLimit || rng.random_ratio(1, 10);
-    let times =
-        if has_default_lease { Times::default() } else { Times { lease_secs: HOUR, ..Times::default() } };
+    let times = if has_default_lease {
+        Times::default()
+    } else {
+        Times { lease: Duration::from_hours(1), ..Times::default() }
+    };
     Settings {
         wanted: Version(0),
         fallback: None,
@@ -92,7 +98,7 @@ fn settings(plot: Plot, rng: &mut StdRng) -> Settings {
 
 /// What the least number of replicas needs at the highest price, and one more order.
 fn tight_limit(settings: &Settings) -> u128 {
-    let lease_secs = settings.times.lease_secs;
+    let lease_secs = settings.times.lease.as_secs();
     let replica = chain::rent(MAX_HOURLY_PRICE, 25 * HOUR) + chain::order_reserve(lease_secs);
     u128::from(settings.min_replicas) * replica + chain::order_reserve(lease_secs)
 }
@@ -102,7 +108,7 @@ fn sellers(plot: Plot, rng: &mut StdRng) -> Vec<Seller> {
     let sizes: &[u8] = if plot == Plot::Chaos { &[1, 2, 3, 4, 4, 6, 12, 24] } else { &[4, 8, 24] };
     let count = *sizes.choose(rng).expect("there are sizes");
     let seller = |id: u8| Seller {
-        id: id.into(),
+        id: ProviderId(id.into()),
         owner: rng.random_range(0..count),
         region: rng.random_range(0..3),
         hourly_price: rng.random_range(MAX_HOURLY_PRICE / 2..=MAX_HOURLY_PRICE),
