@@ -40,7 +40,7 @@ impl ServiceKey {
     pub async fn status_on_chain(&self) -> Result<Status> {
         let chain = self.client.chain();
         let (_, now) = chain.head().await?;
-let block_time = Timestamp::from_secs(now);
+        let block_time = Timestamp::from_secs(now);
         let name = &self.name;
         let key = self.key.info().await?;
         let mut orders = self.open_orders(groups::replicas(&self.name)).await?;

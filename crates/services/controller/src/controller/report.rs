@@ -10,7 +10,7 @@ use super::Controller;
 use super::claim::ClaimStatus;
 use super::findings::cause;
 use super::last_lines::with_last_lines;
-use super::replicas::Replica;
+use super::replica::Replica;
 use crate::status::{ControllerStatus, FundsStatus, ReplicaStatus, State, Status, explain};
 use crate::workload::version_name;
 

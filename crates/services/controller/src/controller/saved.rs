@@ -10,7 +10,8 @@ use iono_service_rules::health::Outages;
 use serde::{Deserialize, Serialize};
 
 use super::releases::Releases;
-use super::replicas::{Facts, Replicas};
+use super::replica::Facts;
+use super::replicas::Replicas;
 use super::workload_failure::WorkloadFailure;
 use crate::description::Description;
 use crate::folder::{Folder, STATE_FILE};

@@ -14,7 +14,7 @@ use iono_primitives::LeaseId;
 use iono_service_rules::{self as rules, Action, Decision, Phase, ReplicaState, Trial, Version};
 
 use super::connection::Connection;
-use super::replicas::Replica;
+use super::replica::Replica;
 use super::schedule::{Job, RETRY_PAUSE, count};
 use super::{Controller, Outcome, lease_span, note};
 use crate::description::order_price;

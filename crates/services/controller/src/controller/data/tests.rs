@@ -1,8 +1,13 @@
 use std::num::NonZeroU32;
 
-use iono_time::DAY;
+use iono_service_rules::volume_handover::LastSnapshot;
+use iono_service_rules::{Action, CloseReason};
+use iono_time::{DAY, HOUR, days};
 
+use super::tasks::FIRST_SNAPSHOT_DELAY;
 use super::*;
+use crate::controller::data_steps::DataOutcome;
+use crate::description::Snapshots;
 use crate::vault::StoredRoles;
 
 // The leases of these tests, by their numbers.
@@ -158,9 +163,8 @@ fn a_long_snapshot_that_fails_is_not_repeated_at_once() {
         (Step::Snapshot(ONE), 3 * HOUR, DAY),
         (hand_over, HOUR, 15),
     ] {
-        let mut data = Data::default();
-        data.note_setback(step, "it broke off".to_owned(), Duration::from_secs(attempt_secs));
-        let pause = data.setback.expect("the step has failed").pause(days(1));
+        let setback = Setback::new(step, "it broke off", Duration::from_secs(attempt_secs), None);
+        let pause = setback.pause(days(1));
         assert_eq!(pause.as_secs(), pause_secs, "{step:?} after {attempt_secs} s");
     }
 }

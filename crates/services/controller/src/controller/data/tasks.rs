@@ -1,0 +1,179 @@
+//! Begins and ends the one job that works on a service's data: which step is due, the drain before a stop of the
+//! primary, and what the job's outcome changes.
+
+use std::time::{Duration, Instant};
+
+use iono_primitives::LeaseId;
+use iono_service_rules::volume_handover::{Activity, LastSnapshot, Member, Step};
+use iono_time::Timestamp;
+
+use super::setback::Setback;
+use super::{Data, Handovers, MAX_HANDOVERS, PartingSnapshot, Stop, Task, UpdateSnapshot};
+use crate::controller::data_steps::DataOutcome;
+use crate::controller::note;
+use crate::description::Snapshots;
+
+/// How long requests get to finish before a stop. All new ones wait meanwhile.
+const DRAIN: Duration = Duration::from_secs(10);
+/// The vault is read this often, to learn of its alarm.
+const READ_PAUSE: Duration = Duration::from_hours(1);
+const READ_RETRY_PAUSE: Duration = Duration::from_secs(10);
+/// The first snapshot comes early. It saves what the owner has set up, and shows whether the hook works.
+pub(super) const FIRST_SNAPSHOT_DELAY: Duration = Duration::from_mins(15);
+/// The time in which a provider's answers show that a handover has ended.
+const HANDOVER_PAUSE: Duration = Duration::from_secs(15);
+
+impl Data {
+    /// The job that has to start now. `in_flight` is the number of requests at the replicas.
+    pub(in crate::controller) fn begin_task(
+        &mut self,
+        settings: &Snapshots,
+        in_flight: usize,
+    ) -> Option<Task> {
+        if self.task.is_some() {
+            return None;
+        }
+        // A drain lasts for several calls. Each call ends it and begins it again with its first time if the step is
+        // still due, so requests pass again as soon as it is not.
+        let draining_since = self.stop.filter(|stop| stop.ended.is_none()).map(|stop| stop.began);
+        let is_excused = self.primary().is_some_and(|primary| self.is_excused(primary));
+        self.cancel_drain();
+        let now = Instant::now();
+        let step =
+            if self.read_at.is_none_or(|at| at <= now) { None } else { Some(self.next_step(settings)?) };
+        if let Some(primary) = step.and_then(|step| stopped_by(step, settings)) {
+            let was_serving = is_excused || self.activity_of(primary) == Some(Activity::Serving);
+            self.stop =
+                Some(Stop { primary, was_serving, began: draining_since.unwrap_or(now), ended: None });
+            // A count of requests tells something only if it was taken after the gateway had stopped sending more.
+            if draining_since.is_none_or(|since| in_flight > 0 && since.elapsed() < DRAIN) {
+                return None;
+            }
+        }
+        self.task = Some(Task { step, began: now });
+        self.task
+    }
+
+    /// Lets requests pass again, if a stop has not begun yet.
+    pub(in crate::controller) fn cancel_drain(&mut self) {
+        self.stop.take_if(|stop| stop.ended.is_none() && self.task.is_none());
+    }
+
+    /// Whether the job waits for a replica that is lost, and so holds up the next step.
+    pub(in crate::controller) fn is_task_in_vain(&self) -> bool {
+        let Some(Step::Snapshot(id) | Step::HandOver(_, id)) = self.running_step() else { return false };
+        let is_lost = |member: &Member| member.is_given_up && member.activity == Activity::Unreachable;
+        self.members.iter().find(|member| member.id == id).is_none_or(is_lost)
+    }
+
+    pub(in crate::controller) fn end_task(&mut self, outcome: DataOutcome) {
+        let now = Instant::now();
+        self.handover_time = self.handover_time();
+        let Some(task) = self.task.take() else { return };
+        if let Some(holdings) = outcome.holdings {
+            let has_recorded = matches!(task.step, Some(Step::Record(_))) && outcome.failure.is_none();
+            self.take_holdings(holdings, has_recorded);
+        }
+        if let Some(stop) = &mut self.stop {
+            stop.ended.get_or_insert(now);
+        }
+        if let Some(number) = outcome.parting_snapshot {
+            self.parting_snapshot =
+                Some(PartingSnapshot { number, was_serving: self.has_stopped_serving_primary() });
+        }
+        if let Some(Step::HandOver(_, successor)) = task.step {
+            let count = self.handovers_to(successor).map_or(1, |earlier| earlier.count + 1);
+            self.handovers = Some(Handovers { successor, count, last_ended: now });
+            self.handover_failure = outcome.failure.as_ref().map(|failure| failure.message.clone());
+        }
+        match (task.step, outcome.failure) {
+            (None, failure) => {
+                self.read_at = Some(now + if failure.is_some() { READ_RETRY_PAUSE } else { READ_PAUSE });
+                note(&mut self.vault_failure, failure.map_or(Ok(()), Err));
+            }
+            (Some(step), Some(failure)) => self.note_setback(step, &failure.message, task.began.elapsed()),
+            (Some(step), None) => {
+                self.setback = None;
+                if matches!(step, Step::Snapshot(_)) {
+                    self.note_snapshot(task.began);
+                }
+            }
+        }
+    }
+
+    /// Ends the pause after a failure, since the owner may have mended its cause.
+    pub(in crate::controller) fn retry_now(&mut self) {
+        self.setback = None;
+        self.read_at = None;
+    }
+
+    /// The snapshot of an earlier handover that the running one may replace. A primary may be down because its files
+    /// are damaged, so a copy of those never replaces one from a time when it served.
+    pub(in crate::controller) fn replaceable_snapshot(&self) -> Option<u32> {
+        let earlier = self.parting_snapshot?;
+        let is_replaceable = !earlier.was_serving || self.has_stopped_serving_primary();
+        is_replaceable.then_some(earlier.number)
+    }
+
+    pub(super) fn next_step(&self, settings: &Snapshots) -> Option<Step> {
+        let roles = self.roles().filter(|_| self.vault_failure.is_none())?;
+        let is_scheduled = self.unsaved_time() >= self.time_between_snapshots(settings);
+        let is_snapshot_due = (is_scheduled || self.is_snapshot_awaited()) && !self.are_snapshots_postponed;
+        // A corrected record is stored before any other step, since a later controller would go by the vault's.
+        let step = if self.is_record_outdated {
+            Step::Record(roles)
+        } else {
+            roles.next_step(&self.members, self.saved_lease(), is_snapshot_due)?
+        };
+        // A replica whose provider has not answered yet may have newer data than the vault.
+        if matches!(step, Step::HandOver(..)) && self.unrecorded_primary().is_some() {
+            return None;
+        }
+        if let Step::HandOver(_, successor) = step
+            && let Some(earlier) = self.handovers_to(successor)
+            && (earlier.count >= MAX_HANDOVERS || earlier.last_ended.elapsed() < HANDOVER_PAUSE)
+        {
+            return None;
+        }
+        let is_paused = self.setback.as_ref().is_some_and(|setback| setback.delays(step, settings.interval));
+        (!is_paused).then_some(step)
+    }
+
+    fn time_between_snapshots(&self, settings: &Snapshots) -> Duration {
+        match self.saved_lease() {
+            Some(_) => settings.interval,
+            None => settings.interval.min(FIRST_SNAPSHOT_DELAY),
+        }
+    }
+
+    fn has_stopped_serving_primary(&self) -> bool {
+        self.stop.is_some_and(|stop| stop.was_serving)
+    }
+
+    /// Notes that a snapshot which began at `began` is stored.
+    fn note_snapshot(&mut self, began: Instant) {
+        self.snapshot_ended_at = Timestamp::now();
+        // A snapshot that began before the update was wanted may lack the latest writes, so it does not count.
+        if matches!(self.update_snapshot, UpdateSnapshot::WantedSince(since) if since <= began) {
+            self.update_snapshot = UpdateSnapshot::Stored;
+        }
+    }
+
+    fn note_setback(&mut self, step: Step, why: &str, attempt_time: Duration) {
+        let setback = Setback::new(step, why, attempt_time, self.setback.take());
+        tracing::warn!("{}", setback.message());
+        metrics::counter!("iono_service_snapshot_failures_total").increment(1);
+        self.setback = Some(setback);
+        // No visitor waits for another attempt while the vault is at fault.
+        self.read_at = None;
+    }
+}
+
+/// The replica that a step stops.
+fn stopped_by(step: Step, settings: &Snapshots) -> Option<LeaseId> {
+    match step {
+        Step::Snapshot(primary) if settings.hook.is_none() => Some(primary),
+        Step::HandOver(LastSnapshot::Required(primary) | LastSnapshot::Tried(primary), _) => Some(primary),
+        _ => None,
+    }
+}

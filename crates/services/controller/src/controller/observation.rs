@@ -1,0 +1,86 @@
+//! Collects what the rules are told for one decision: the owner's settings, the chain, and the gateway's load.
+
+use std::time::Duration;
+
+use iono_service_rules::{self as rules, ChainView, Funds, LastOrder, Observation, Settings, Times};
+use iono_time::Timestamp;
+
+use super::claim::ClaimStatus;
+use super::schedule::MARKET_ANSWER_LIFE;
+use super::view::View;
+use super::{Controller, Ordering};
+
+/// The number of leases beyond the largest number of replicas, while one is replaced.
+const SURGE: u32 = 1;
+
+impl Controller {
+    pub(super) fn settings(&self) -> Settings {
+        let replicas = &self.description.replicas;
+        // The rules count in whole seconds.
+        let handover_time = Duration::from_secs(self.data.handover_time().as_secs());
+        Settings {
+            wanted: self.releases.wanted().workload.version,
+            fallback: self.releases.fallback_version(),
+            attempt: self.description.attempt,
+            min_replicas: replicas.min,
+            max_replicas: replicas.max.max(replicas.min).max(1),
+            surge: SURGE,
+            requests_per_replica: replicas.requests_per_replica.max(1),
+            has_volumes: self.description.snapshots.is_some(),
+            times: Times { start: replicas.times.start + handover_time, ..replicas.times },
+        }
+    }
+
+    /// Collects what the rules need for a decision. `None` while the controller lacks something that it will know in a
+    /// moment, and without which it would decide wrongly.
+    pub(super) fn observe(&mut self) -> Option<Observation> {
+        let chain = match &self.view {
+            Some(view) => Some(self.chain_view(view)?),
+            None if self.causes.chain.is_none() => return None,
+            None => None,
+        };
+        let last_order = match self.ordering {
+            Ordering::Told(last_order) => last_order,
+            Ordering::Placed(_) => LastOrder::Underway,
+        };
+        // The rules have to hear of a failure exactly once.
+        if matches!(last_order, LastOrder::NoProvider | LastOrder::Failed) {
+            self.ordering = Ordering::Told(LastOrder::Settled);
+        }
+        self.load = self.gateway.take_load();
+        Some(Observation {
+            now: Timestamp::now(),
+            chain,
+            peak_requests: u32::try_from(self.load.peak).unwrap_or(u32::MAX),
+            reaches_providers: self.market_answered.is_some_and(|at| at.elapsed() < MARKET_ANSWER_LIFE),
+            last_order,
+        })
+    }
+
+    fn chain_view(&self, view: &View) -> Option<ChainView> {
+        let key = view.key_state(self.secret.address());
+        let claim = match self.claim.standing() {
+            ClaimStatus::Unclaimed if view.can_send(self.secret.address()) => return None,
+            // A controller that cannot send does nothing either way, and the rules then tell why.
+            ClaimStatus::Ours | ClaimStatus::Unclaimed => rules::Claim::Ours,
+            ClaimStatus::Other => rules::Claim::Other,
+            ClaimStatus::Ended => rules::Claim::Ended,
+        };
+
+        let reserve = self.description.terms.reserve;
+        let cost = self.order_cost.unwrap_or_default();
+        let funds = Funds {
+            limit_left: view.key.left().saturating_sub(reserve).saturating_to(),
+            balance: view.key.free.saturating_sub(reserve).saturating_to(),
+            order_reserve: cost.reserve,
+            order_deposit: cost.deposit,
+            transactions_left: view.transactions_left(),
+        };
+        let mut replicas = self.replicas.live(view, self.releases.to_order().workload.version);
+        for replica in &mut replicas {
+            self.data.correct_health(replica);
+            self.add_possible_updates(replica);
+        }
+        Some(ChainView { claim, key, funds, replicas, ended: self.replicas.ended() })
+    }
+}
