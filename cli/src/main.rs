@@ -39,6 +39,7 @@ fn main() -> ExitCode {
     let output = Output::new(cli.global.json, cli.global.quiet).with_details(cli.global.verbose);
     let passes_status = cli.program.passes_status();
     let has_own_log = cfg_select! {
+        feature = "watch" => cli.program.is_controller() || cli.program.is_watcher_with_log(),
         feature = "services" => cli.program.is_controller(),
         _ => false,
     };

@@ -59,6 +59,14 @@ pub(crate) struct Watch {
     pub(crate) metrics: Option<SocketAddr>,
 }
 
+impl super::Program {
+    /// Whether the command is a watcher that sets up its own log, as it does for metrics and for the export of spans.
+    pub(crate) fn is_watcher_with_log(&self) -> bool {
+        let Self::Command(super::Command::Watch(watch)) = self else { return false };
+        !watch.test && iono_watch::sets_up_log(watch.metrics)
+    }
+}
+
 /// The body of a request to a webhook.
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub(crate) enum Format {

@@ -35,7 +35,7 @@ pub(super) async fn run(context: &Context, args: &Watch) -> Result<Report> {
     if args.once {
         let progress = output.progress();
         progress.wait("looking at leases, jobs, spending keys, services, vaults and functions");
-        let outcome = Box::pin(watcher.look(&connect)).await;
+        let outcome = Box::pin(watcher.run_once(&connect)).await?;
         drop(progress);
         return report_once(output, outcome);
     }

@@ -24,6 +24,7 @@ mod relocation;
 mod service_key;
 pub mod setup;
 mod signers;
+pub mod span_export;
 mod status;
 mod stored;
 mod unsaved;

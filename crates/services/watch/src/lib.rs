@@ -23,6 +23,7 @@ mod outbox;
 mod outcome;
 mod read;
 mod subject;
+mod telemetry;
 mod text;
 mod watcher;
 
@@ -32,4 +33,5 @@ pub use self::delivery::{Destinations, Print, ShellCommand, WEBHOOK_VARIABLE, We
 pub use self::message::Message;
 pub use self::outcome::Outcome;
 pub use self::read::Account;
+pub use self::telemetry::sets_up_log;
 pub use self::watcher::{Settings, Watcher, state_file_in};

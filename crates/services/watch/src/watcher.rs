@@ -6,19 +6,21 @@ use std::time::Duration;
 
 use iono_client::chain::RpcCost;
 use iono_client::{Address, AddressBook, Client, ErrorContext as _, ErrorKind, Result};
+use iono_controller::span_export;
 use iono_health::{Change, Finding, Timing};
 use iono_tasks::Periodic;
-use iono_telemetry::{Health, Shutdown, TelemetryConfig};
+use iono_telemetry::{Health, Shutdown};
 use iono_time::{MINUTE, Timestamp};
+use tracing::{Instrument as _, Span};
 
 use crate::delivery::Destinations;
-use crate::findings;
 use crate::memory::{Memory, MemoryFile};
 use crate::message::Message;
 use crate::observation::Observation;
 use crate::outbox::Queue;
 use crate::outcome::Outcome;
 use crate::read::{Account, Reader};
+use crate::{findings, telemetry};
 
 /// Shortest default pause between two looks. Unless the user chooses a pause, it is as short as a free RPC plan allows.
 const MIN_PAUSE: Duration = Duration::from_secs(MINUTE);
@@ -79,7 +81,20 @@ impl Watcher {
 
     /// Looks once, and delivers all messages that wait. `connect` makes the account's client. Returns `None` if a signal
     /// came before all was read.
-    pub async fn look(&mut self, connect: &impl AsyncFn() -> Result<Client>) -> Option<Outcome> {
+    pub async fn run_once(mut self, connect: &impl AsyncFn() -> Result<Client>) -> Result<Option<Outcome>> {
+        telemetry::start(None, &Health::default(), &self.shutdown).await?;
+        let span = self.look_span();
+        // The box keeps the large future of a look off the stack.
+        let outcome = Box::pin(self.look(connect)).instrument(span).await;
+        span_export::finish(&self.shutdown).await;
+        Ok(outcome)
+    }
+
+    fn look_span(&self) -> Span {
+        tracing::info_span!("look", account = %self.address)
+    }
+
+    async fn look(&mut self, connect: &impl AsyncFn() -> Result<Client>) -> Option<Outcome> {
         let stop = self.shutdown.token();
         let observation = stop.run_until_cancelled(self.reader.observe(connect, &mut self.memory)).await?;
         let events = self.decide(&observation, Timestamp::now());
@@ -87,7 +102,8 @@ impl Watcher {
         let mut failures = Vec::from_iter(self.file.write(&self.memory).err());
         let mut undelivered = 0;
         for queue in self.destinations.queues() {
-            failures.extend(self.deliver(queue).await.err());
+            failures
+                .extend(self.deliver(queue).instrument(tracing::info_span!("delivery", ?queue)).await.err());
             undelivered += self.memory.outbox.count(queue);
         }
         let open = self.memory.tracker.open().cloned().collect();
@@ -112,22 +128,19 @@ impl Watcher {
         let health = Health::default();
         let chain_check = health.check("chain");
         let delivery_check = health.check("delivery");
-        if metrics_address.is_some() {
-            let filter = "off".to_owned();
-            let config = TelemetryConfig { listen: metrics_address, filter, ..TelemetryConfig::default() };
-            iono_telemetry::init(&config).or_fail(ErrorKind::Setup, "cannot record metrics")?;
-            let served = iono_telemetry::serve(&config, &health, &self.shutdown).await;
-            served.or_fail(ErrorKind::Setup, "cannot serve metrics")?;
-        }
+        telemetry::start(metrics_address, &health, &self.shutdown).await?;
         let mut looks = Periodic::starting_now(MIN_PAUSE).until(&self.shutdown.token());
         while looks.next().await {
-            let (outcome, cost) = RpcCost::measure(Box::pin(self.look(connect))).await;
+            let span = self.look_span();
+            // The box keeps the large future of a look off the stack.
+            let (outcome, cost) = RpcCost::measure(Box::pin(self.look(connect))).instrument(span).await;
             let Some(outcome) = outcome else { break };
             let affordable_pause = cost.affordable_pause().clamp(MIN_PAUSE, MAX_PAUSE);
             looks.set_pause(self.settings.interval.unwrap_or(affordable_pause));
             outcome.publish(&chain_check, &delivery_check);
             on_look(&outcome);
         }
+        span_export::finish(&self.shutdown).await;
         Ok(())
     }
 

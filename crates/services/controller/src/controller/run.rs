@@ -21,7 +21,7 @@ use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FI
 use crate::relocation::Relocation;
 use crate::signers::SignerSecret;
 use crate::status::{State, Status};
-use crate::stored;
+use crate::{span_export, stored};
 
 /// The longest time between two decisions, and between two looks at the folder.
 const TICK: Duration = Duration::from_millis(500);
@@ -74,7 +74,7 @@ struct Runner {
 }
 
 /// Runs a service's controller and gateway until a signal comes, or the service ends. The replicas stay as they are. It
-/// sets up the logs and the metrics of the process.
+/// sets up the logs, the metrics and the export of spans of the process.
 pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     let description = folder.read_description()?.ok_or_else(|| {
         Error::new(ErrorKind::NotFound, format!("{} has no {DESCRIPTION_FILE}", folder.path().display()))
@@ -95,8 +95,11 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     let mut listener = description.listener.clone();
     listener.listen = options.listen.unwrap_or(listener.listen);
     listener.https = listener.https.filter(|_| !options.behind_proxy);
-    let telemetry =
-        TelemetryConfig { listen: options.metrics.or(listener.metrics), ..TelemetryConfig::default() };
+    let telemetry = TelemetryConfig {
+        listen: options.metrics.or(listener.metrics),
+        otlp_endpoint: span_export::endpoint(),
+        ..TelemetryConfig::default()
+    };
     let process = Process::start(&telemetry, &[]).or_fail(ErrorKind::Setup, "cannot start the controller")?;
     let monitoring = Monitoring::new(&process.health);
     process.serve_health().await.or_fail(ErrorKind::Setup, "cannot serve metrics")?;
@@ -132,7 +135,9 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     };
     runner.run(&process.shutdown).await;
     process.shutdown.begin();
-    runner.finish().await?;
+    let finished = runner.finish().await;
+    span_export::finish(&process.shutdown).await;
+    finished?;
     process.shutdown.outcome().or_fail(ErrorKind::Failed, "the controller has failed")
 }
 

@@ -15,6 +15,7 @@ use crate::control::Control as _;
 use crate::description::Description;
 use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FILE};
 use crate::signers::SignerSecret;
+use crate::span_export::OTLP_VARIABLE;
 use crate::status::State;
 
 /// Largest log that is kept when a controller starts. A larger one is started anew.
@@ -94,6 +95,9 @@ async fn start_process(folder: &Folder, cache: Option<&Path>) -> Result<()> {
     command.env("IONO_HOME", folder.path());
     if let Some(file) = iono_time::clock_offset_file() {
         command.env(iono_time::CLOCK_OFFSET_VARIABLE, file);
+    }
+    if let Some(url) = std::env::var_os(OTLP_VARIABLE) {
+        command.env(OTLP_VARIABLE, url);
     }
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
     // In a process group of its own, it gets no Ctrl-C from the terminal.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use iono_client::time::format_span;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_controller::span_export::OTLP_VARIABLE;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -66,6 +67,7 @@ impl ShellCommand {
             command.env(variable, document.get(field).and_then(Value::as_str).unwrap_or_default());
         }
         command.env_remove(WEBHOOK_VARIABLE);
+        command.env_remove(OTLP_VARIABLE);
         // Stdout has only messages, so that a program can read it.
         command.stdin(Stdio::piped()).stdout(std::io::stderr());
         command.process_group(0).kill_on_drop(true);
