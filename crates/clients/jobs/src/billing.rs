@@ -1,15 +1,15 @@
-//! Reads what a lease costs, and how much of its paid time is left.
+//! Reads what a lease costs, and whether it still runs.
 
 use iono_client::chain::CallContext as _;
 use iono_client::{Client, Result, U256, leases};
-use iono_primitives::{LeaseState, OrderState};
+use iono_primitives::{LeaseState, OrderState, ProviderId};
 
 use crate::journal::NO_PROVIDER;
 
 /// What an order costs its tenant.
 pub(crate) struct Bill {
     /// [`NO_PROVIDER`] without a match.
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     /// The cost with all fees, if the lease runs to its end.
     pub(crate) cost: U256,
     /// Whether the order or its lease has ended, so that the cost cannot change.
@@ -24,11 +24,11 @@ impl Bill {
         Self { provider: NO_PROVIDER, cost: U256::ZERO, is_final: true, is_estimated: false };
 }
 
-/// The paid time that a lease has left; 0 if it has ended.
-pub(crate) async fn seconds_left(client: &Client, lease: u64) -> Result<u64> {
+/// Whether a lease runs, and has paid time left.
+pub(crate) async fn is_running(client: &Client, lease: u64) -> Result<bool> {
     let chain = client.chain();
     let (words, (_, now)) = tokio::try_join!(leases::existing_lease(chain, lease), chain.head())?;
-    Ok(leases::seconds_left(&words, now).unwrap_or(0))
+    Ok(leases::seconds_left(&words, now).is_some_and(|seconds| seconds > 0))
 }
 
 /// Reads the bill of an order, whose lease has the same number.
@@ -43,7 +43,8 @@ async fn read_bill(client: &Client, lease: u64) -> Result<Bill> {
     let chain = &client.chain().snapshot().await?;
     let (order, words, head) =
         tokio::try_join!(leases::order_words(chain, lease), leases::lease_words(chain, lease), chain.head())?;
-    if words.provider == NO_PROVIDER {
+    let provider = ProviderId(words.provider);
+    if provider == NO_PROVIDER {
         let is_final = matches!(order.order_state(), Some(OrderState::Void | OrderState::Cancelled));
         // `occupancy` has a bit for each bid. A bid holds its provider's machine, so an order that had one pays a
         // forfeit even without a lease.
@@ -61,5 +62,5 @@ async fn read_bill(client: &Client, lease: u64) -> Result<Bill> {
         // Neither the logs nor the state tell, so the whole duration counts.
         None => words.rate().extension_cost(0, words.duration.into(), words.decimals, words.payer_fee),
     };
-    Ok(Bill { provider: words.provider, cost: rent + order.paid_match_fee(), is_final, is_estimated })
+    Ok(Bill { provider, cost: rent + order.paid_match_fee(), is_final, is_estimated })
 }

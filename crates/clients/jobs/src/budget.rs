@@ -7,6 +7,8 @@
 //! is no amount of money. The *step* is the rest of the ordered time. The lease is extended by half a step whenever
 //! half a step is left beyond the reserve.
 
+use std::time::Duration;
+
 use iono_client::U256;
 
 use crate::spec::MIN_PAID_SECONDS;
@@ -92,9 +94,7 @@ impl OrderPrice {
 pub(crate) enum ExtensionDue {
     /// The lease does not run.
     Never,
-    After {
-        seconds: u64,
-    },
+    After(Duration),
     Now,
 }
 
@@ -111,7 +111,7 @@ impl PaidAhead {
         let least = u64::from(self.reserve_seconds) + u64::from(self.step_seconds / 2);
         match seconds_left {
             None | Some(0) => ExtensionDue::Never,
-            Some(left) if left > least => ExtensionDue::After { seconds: left - least },
+            Some(left) if left > least => ExtensionDue::After(Duration::from_secs(left - least)),
             Some(_) => ExtensionDue::Now,
         }
     }

@@ -8,6 +8,7 @@ use iono_client::keeper::LeaseKeeper;
 use iono_client::lease::CachedUpload;
 use iono_client::token::Token;
 use iono_client::{Client, Result};
+use iono_primitives::ProviderId;
 use tokio_util::sync::CancellationToken;
 
 use crate::budget::Budget;
@@ -33,7 +34,7 @@ pub(crate) struct Context {
     /// For each input, these files as they go through the providers' caches.
     pub(crate) cached_inputs: tokio::sync::OnceCell<Vec<CachedUpload>>,
     /// By provider, whether a node there has got the inputs. The first upload holds the inner lock.
-    pub(crate) has_inputs: parking_lot::Mutex<HashMap<u32, Arc<tokio::sync::Mutex<bool>>>>,
+    pub(crate) has_inputs: parking_lot::Mutex<HashMap<ProviderId, Arc<tokio::sync::Mutex<bool>>>>,
     /// Tells workers to give up their tasks, and to fetch what is there.
     pub(crate) stop: CancellationToken,
     /// Held by a download into the output folder itself, which the leases of a spread job share.

@@ -3,8 +3,10 @@
 //! A provider keeps the volumes of an ended lease for a while at no charge. For any longer time the job *holds* its
 //! lease: the container stays after the command's end, and is billed until the outputs are fetched.
 
+use std::time::Duration;
+
 use iono_client::{Error, ErrorKind, Result};
-use iono_time::{DAY, HOUR};
+use iono_time::{DAY, HOUR, Timestamp};
 
 use crate::settings::JobSettings;
 use crate::spec::{JobSpec, KEPT_OUTPUT_SECONDS};
@@ -73,11 +75,16 @@ pub(crate) fn kept_seconds(
     hold_seconds.saturating_add(earned_seconds.min(offered_seconds))
 }
 
-/// Until when the outputs of a command stay that has ended in a lease which is still held. Times are Unix seconds.
-pub(crate) fn fetch_by(ended_at: u64, paid_until: u64, hold_seconds: u32, keep_seconds: u32) -> u64 {
-    let held_until = paid_until.min(ended_at + u64::from(hold_seconds));
-    let free_seconds = u64::from(keep_seconds.saturating_sub(hold_seconds));
-    held_until + free_seconds.max(MIN_KEPT_SECONDS)
+/// Until when the outputs of a command stay that has ended in a lease which is still held.
+pub(crate) fn fetch_by(
+    ended_at: Timestamp,
+    paid_until: Timestamp,
+    hold: Duration,
+    keep: Duration,
+) -> Timestamp {
+    let held_until = paid_until.min(ended_at + hold);
+    let free_time = keep.saturating_sub(hold);
+    held_until + free_time.max(Duration::from_secs(MIN_KEPT_SECONDS))
 }
 
 /// The time that an order pays ahead: the job's own `duration_seconds`, and the reserve on top.
@@ -94,6 +101,8 @@ pub(crate) fn ordered_seconds(duration_seconds: u32, reserve_seconds: u32) -> Re
 
 #[cfg(test)]
 mod tests {
+    use iono_time::days;
+
     use super::*;
     use crate::spec::tests::spec;
 
@@ -126,7 +135,8 @@ mod tests {
 
     #[test]
     fn a_lease_is_held_only_while_it_is_paid() {
-        let deadline = |paid_until| fetch_by(100, paid_until, 2 * DAY as u32, 3 * DAY as u32);
+        let at = Timestamp::from_secs;
+        let deadline = |paid_until| fetch_by(at(100), at(paid_until), days(2), days(3)).as_secs();
         assert_eq!([9 * DAY, DAY].map(deadline), [100 + 3 * DAY, 2 * DAY]);
     }
 

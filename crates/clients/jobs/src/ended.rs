@@ -28,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub(crate) async fn wait_for_volumes(context: &Context, lease: &Lease) -> Result<()> {
     let start = Instant::now();
     let timeout = CLOSE_TIMEOUT.max(Duration::from_secs(context.spec().provider_timeout.into()));
-    while billing::seconds_left(&context.client, lease.id()).await != Ok(0) || !is_stopped(lease).await {
+    while billing::is_running(&context.client, lease.id()).await != Ok(false) || !is_stopped(lease).await {
         if start.elapsed() > timeout {
             let why = format!("the provider does not close lease {}, or does not answer", lease.id());
             return Err(Error::new(ErrorKind::Provider, why));

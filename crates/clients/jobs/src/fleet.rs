@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use iono_primitives::ProviderId;
+
 use crate::queue::WaitingTasks;
 use crate::spec::JobSpec;
 
@@ -23,9 +25,9 @@ pub(crate) struct Fleet {
     max_leases: usize,
     is_spread: bool,
     /// For each order whose lease is not ready yet, the providers that its tasks avoid.
-    open_orders: BTreeMap<usize, Vec<u32>>,
+    open_orders: BTreeMap<usize, Vec<ProviderId>>,
     /// For each lease that runs a task, its provider.
-    busy_leases: BTreeMap<usize, u32>,
+    busy_leases: BTreeMap<usize, ProviderId>,
 }
 
 impl Fleet {
@@ -78,7 +80,7 @@ impl Fleet {
         self.busy_leases.keys().copied()
     }
 
-    pub(crate) fn order_opened(&mut self, rental: usize, avoided: Vec<u32>) {
+    pub(crate) fn order_opened(&mut self, rental: usize, avoided: Vec<ProviderId>) {
         self.open_orders.insert(rental, avoided);
     }
 
@@ -86,7 +88,7 @@ impl Fleet {
         self.open_orders.remove(&rental);
     }
 
-    pub(crate) fn task_started(&mut self, rental: usize, provider: u32) {
+    pub(crate) fn task_started(&mut self, rental: usize, provider: ProviderId) {
         self.busy_leases.insert(rental, provider);
     }
 

@@ -14,6 +14,7 @@ use std::time::{Duration, SystemTime};
 use futures::future::try_join_all;
 use iono_client::lease::CachedUpload;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Lease, Result};
+use iono_primitives::ProviderId;
 
 use self::selection::{Selection, is_likely_secret};
 use crate::context::Context;
@@ -115,7 +116,7 @@ fn is_among(paths: HashSet<PathBuf>) -> impl Fn(&Path) -> bool + Send + 'static 
 }
 
 /// Brings all inputs to all nodes of a lease.
-pub(crate) async fn upload(context: &Context, lease: &Lease, provider: u32) -> Result<()> {
+pub(crate) async fn upload(context: &Context, lease: &Lease, provider: ProviderId) -> Result<()> {
     let spec = context.spec();
     if spec.inputs.is_empty() {
         return Ok(());
@@ -150,7 +151,7 @@ async fn give_signs_of_life(lease: &Lease, replicas: u32) -> Infallible {
 }
 
 /// Until one upload to a provider has succeeded, the others wait, and then find the inputs in its cache.
-async fn upload_in_turn(context: &Context, lease: &Lease, provider: u32, rank: u32) -> Result<u64> {
+async fn upload_in_turn(context: &Context, lease: &Lease, provider: ProviderId, rank: u32) -> Result<u64> {
     let turn = context.has_inputs.lock().entry(provider).or_default().clone();
     let mut has_inputs = turn.lock().await;
     if *has_inputs {

@@ -4,21 +4,21 @@
 //! journal to learn which leases are open, how much of the budget is spent or reserved, and which tasks are done.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::fs::File;
-use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
+use std::{fmt, io};
 
 use iono_client::whole_price::Valuation;
 use iono_client::{Error, U256};
+use iono_primitives::ProviderId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::task_range::JOIN_TASK;
 
 /// The provider of an order that has no match.
-pub(crate) const NO_PROVIDER: u32 = 0;
+pub(crate) const NO_PROVIDER: ProviderId = ProviderId(0);
 
 /// One of a job's orders, and its lease.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +28,7 @@ pub(crate) struct Rental {
     /// The number of order and lease, once it is known.
     pub(crate) order: Option<u64>,
     /// [`NO_PROVIDER`] before the match.
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     /// The time that was ordered.
     pub(crate) seconds: u32,
     /// While the rental is open, the most that it can cost with fees; afterwards, what it has cost.
@@ -75,6 +75,10 @@ pub struct TaskResult {
 }
 
 impl TaskResult {
+    pub(crate) fn provider_id(&self) -> ProviderId {
+        ProviderId(self.provider)
+    }
+
     /// Whether the command ended with 0, and its outputs are here.
     pub fn is_success(&self) -> bool {
         self.exit_code == Some(0) && self.error.is_none()

@@ -102,9 +102,9 @@ impl Node {
                 Err(error) if error.kind == ErrorKind::Workload => return Err(Interruption::Failed(error)),
                 Err(error) => error,
             };
-            match billing::seconds_left(&context.client, lease.id()).await {
-                Ok(0) => return Err(Interruption::LeaseEnded),
-                Ok(_) => match silent_since {
+            match billing::is_running(&context.client, lease.id()).await {
+                Ok(false) => return Err(Interruption::LeaseEnded),
+                Ok(true) => match silent_since {
                     Some(since) if since.elapsed() > provider_timeout => {
                         return Err(Interruption::Failed(error));
                     }

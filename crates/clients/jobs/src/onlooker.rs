@@ -168,7 +168,7 @@ impl WatchedNode {
             output.pass_on(stderr, &answer.stderr);
             return Ok(answer.state != RunState::Running);
         }
-        if billing::seconds_left(client, self.lease.id()).await == Ok(0) {
+        if billing::is_running(client, self.lease.id()).await == Ok(false) {
             let ended_at = *self.lease_ended_at.get_or_insert_with(Instant::now);
             match Box::pin(self.read_kept_logs(job, output)).await {
                 Ok(()) => return Ok(true),

@@ -17,9 +17,9 @@ use crate::options::RunMode;
 use crate::{deadlines, renewal};
 
 /// The shortest pause between two looks at a lease's paid time.
-const MIN_PAUSE_SECONDS: u64 = 5;
+const MIN_PAUSE: Duration = Duration::from_secs(5);
 /// The longest pause between two looks at a lease's paid time.
-const MAX_PAUSE_SECONDS: u64 = 60;
+const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// A failed extension is tried again after the ordered time divided by this.
 const RETRY_DIVISOR: u64 = 20;
 
@@ -80,8 +80,8 @@ pub(crate) async fn keep_paid(context: &Context, index: usize) {
             Some(_) => Box::pin(renewal::watch(context, &rental, lease)).await,
             None => extend_if_due(context, &rental, lease).await,
         };
-        let pause_seconds = match looked {
-            Ok(seconds) => seconds,
+        let pause = match looked {
+            Ok(due_in) => due_in,
             Err(error) => {
                 let is_repeated = last_failure == Some(error.kind);
                 last_failure = Some(error.kind);
@@ -92,27 +92,27 @@ pub(crate) async fn keep_paid(context: &Context, index: usize) {
                     };
                     context.emit(JobEvent::NotExtended { lease, why });
                 }
-                u64::from(rental.seconds) / RETRY_DIVISOR
+                Duration::from_secs(u64::from(rental.seconds) / RETRY_DIVISOR)
             }
         };
-        let pause = Duration::from_secs(pause_seconds.clamp(MIN_PAUSE_SECONDS, MAX_PAUSE_SECONDS));
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(pause.clamp(MIN_PAUSE, MAX_PAUSE)).await;
     }
 }
 
-/// Returns the seconds until the next extension is due.
-async fn extend_if_due(context: &Context, rental: &Rental, lease: u64) -> Result<u64> {
+/// Returns the time until the next extension is due.
+async fn extend_if_due(context: &Context, rental: &Rental, lease: u64) -> Result<Duration> {
     let chain = context.client.chain();
     let (words, (_, now)) = tokio::try_join!(leases::existing_lease(chain, lease), chain.head())?;
     let ahead = paid_ahead(context, rental);
     let seconds_left = leases::seconds_left(&words, now);
     match ahead.extension_due(seconds_left) {
-        ExtensionDue::Never => return Ok(u64::MAX),
-        ExtensionDue::After { seconds } => return Ok(seconds),
+        ExtensionDue::Never => return Ok(Duration::MAX),
+        ExtensionDue::After(due_in) => return Ok(due_in),
         ExtensionDue::Now => {}
     }
     let wanted_seconds = ahead.wanted_seconds(seconds_left.unwrap_or(0));
-    extend(context, rental, lease, wanted_seconds).await.map(u64::from)
+    let added_seconds = extend(context, rental, lease, wanted_seconds).await?;
+    Ok(Duration::from_secs(added_seconds.into()))
 }
 
 /// Buys as much of the wanted time as the budget allows, and returns that.

@@ -32,7 +32,7 @@ pub(crate) async fn read_file(
     let print_tail = format!("[ ! -e {path} ] || tail -c {MAX_TAIL_BYTES} {path} | head -c {MAX_TAIL_BYTES}");
     let start = Instant::now();
     loop {
-        let read = if billing::seconds_left(client, lease.id()).await? > 0 {
+        let read = if billing::is_running(client, lease.id()).await? {
             script_output(&lease, rank, &print_tail).await
         } else {
             file_tail(&lease, rank, path, max_bytes).await

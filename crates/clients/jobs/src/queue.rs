@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use iono_primitives::ProviderId;
+
 /// A task that waits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Item {
@@ -25,7 +27,7 @@ impl Item {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct WaitingTasks {
     /// The providers that these tasks avoid, in ascending order.
-    pub(crate) avoided: Vec<u32>,
+    pub(crate) avoided: Vec<ProviderId>,
     pub(crate) count: usize,
 }
 
@@ -37,10 +39,10 @@ impl WaitingTasks {
 
 /// The waiting tasks by the providers that they avoid. No group is empty.
 #[derive(Debug, Default)]
-pub(crate) struct Queue(BTreeMap<Vec<u32>, VecDeque<Item>>);
+pub(crate) struct Queue(BTreeMap<Vec<ProviderId>, VecDeque<Item>>);
 
 impl Queue {
-    pub(crate) fn push(&mut self, item: Item, mut avoided: Vec<u32>) {
+    pub(crate) fn push(&mut self, item: Item, mut avoided: Vec<ProviderId>) {
         avoided.sort_unstable();
         avoided.dedup();
         self.0.entry(avoided).or_default().push_back(item);
@@ -53,7 +55,7 @@ impl Queue {
     }
 
     /// Takes a task for this provider. Those that avoid others come first, since fewer leases can take them.
-    pub(crate) fn take(&mut self, provider: u32) -> Option<Item> {
+    pub(crate) fn take(&mut self, provider: ProviderId) -> Option<Item> {
         let avoided = self.0.keys().rfind(|avoided| !avoided.contains(&provider))?.clone();
         let items = self.0.get_mut(&avoided)?;
         let item = items.pop_front();
@@ -72,7 +74,7 @@ impl Queue {
     }
 
     /// Lets any provider have the tasks of a group, but drops its checks: they would prove nothing.
-    pub(crate) fn retry_anywhere_and_drop_checks(&mut self, avoided: &[u32]) {
+    pub(crate) fn retry_anywhere_and_drop_checks(&mut self, avoided: &[ProviderId]) {
         for item in self.0.remove(avoided).unwrap_or_default() {
             if !item.is_check {
                 self.push(item, Vec::new());
@@ -95,15 +97,16 @@ mod tests {
 
     #[test]
     fn tasks_go_elsewhere_and_checks_nowhere_else() {
+        let [first, second, third] = [1, 2, 3].map(ProviderId);
         let mut queue = Queue::default();
         queue.push(Item::task(0), vec![]);
-        queue.push(Item::task(1), vec![2, 1, 2]);
-        queue.push(Item::task(2), vec![1, 2]);
-        queue.push(Item::check(3), vec![1, 2]);
-        assert_eq!(queue.take(3), Some(Item::task(1)));
-        assert_eq!([queue.take(1), queue.take(1)], [Some(Item::task(0)), None]);
-        queue.retry_anywhere_and_drop_checks(&[1, 2]);
-        assert_eq!([queue.take(1), queue.take(3)], [Some(Item::task(2)), None]);
+        queue.push(Item::task(1), vec![second, first, second]);
+        queue.push(Item::task(2), vec![first, second]);
+        queue.push(Item::check(3), vec![first, second]);
+        assert_eq!(queue.take(third), Some(Item::task(1)));
+        assert_eq!([queue.take(first), queue.take(first)], [Some(Item::task(0)), None]);
+        queue.retry_anywhere_and_drop_checks(&[first, second]);
+        assert_eq!([queue.take(first), queue.take(third)], [Some(Item::task(2)), None]);
         assert!(queue.is_empty());
     }
 }

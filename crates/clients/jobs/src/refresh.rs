@@ -6,7 +6,7 @@ use futures::future::try_join_all;
 use iono_client::lease::{LeaseDetails, Status};
 use iono_client::{Client, Error, ErrorKind, Lease, Result, U256, leases};
 use iono_primitives::CloseReason;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 
 use crate::ended::combined_exit_code;
 use crate::status::{JobStatus, UnfetchedEnd};
@@ -116,21 +116,23 @@ impl JobStatus {
     fn end_in_open_lease(&self, printed: &str, paid_until: u64) -> Option<UnfetchedEnd> {
         let mut words = printed.split_whitespace();
         let exit_code = words.next()?.parse().ok()?;
-        let ended_at = words.next().and_then(|word| word.parse::<u64>().ok());
+        let ended_at = words.next().and_then(|word| word.parse().ok()).map(Timestamp::from_secs);
+        let paid_until = Timestamp::from_secs(paid_until);
         let fetch_by = if self.runs_once {
-            ended_at.map(|time| {
-                deadlines::fetch_by(time.min(unix_now()), paid_until, self.hold_seconds, self.keep_seconds)
-            })
+            let hold = Duration::from_secs(self.hold_seconds.into());
+            let keep = Duration::from_secs(self.keep_seconds.into());
+            ended_at.map(|time| deadlines::fetch_by(time.min(Timestamp::now()), paid_until, hold, keep))
         } else {
             Some(paid_until)
         };
+        let fetch_by = fetch_by.map(Timestamp::as_secs);
         Some(UnfetchedEnd { exit_code: Some(exit_code), fetch_by, are_outputs_gone: false })
     }
 }
 
 async fn read_chain(client: &Client, lease: u64, renews: bool) -> Result<OnChain> {
     let words = leases::existing_lease(client.chain(), lease).await?;
-    let is_running = billing::seconds_left(client, lease).await? > 0;
+    let is_running = billing::is_running(client, lease).await?;
     let renewals = renewal::coming(client, lease, renews).await?;
     let cost = billing::bill(client, lease).await?.cost + renewals.max_cost;
     Ok(OnChain { lease, cost, paid_until: is_running.then_some(words.end), renews_until: renewals.until })

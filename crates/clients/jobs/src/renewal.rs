@@ -6,15 +6,17 @@
 //! The rental reserves all that is left of the budget before its lease is marked. The spending key's contract then
 //! keeps the renewals within that sum, so the journal is right however many of them happen unseen.
 
+use std::time::Duration;
+
 use iono_client::spending_keys::{RenewalPlan, RenewalState};
 use iono_client::{Client, Error, ErrorKind, Result, U256, leases};
 use iono_time::YEAR;
 
-use crate::billing;
-use crate::budget::{self, Prepayment};
+use crate::budget::Prepayment;
 use crate::context::Context;
 use crate::event::{JobEvent, date};
 use crate::journal::{Entry, Rental};
+use crate::{billing, budget};
 
 /// A followed job looks at its renewal this often in a period.
 const LOOKS_IN_PERIOD: u32 = 8;
@@ -68,7 +70,7 @@ pub(crate) async fn start(context: &Context, index: usize, lease: u64) {
     }
     let Err(error) = mark(context, index, lease).await else { return };
     // A short command may have ended its lease meanwhile.
-    if billing::seconds_left(&context.client, lease).await == Ok(0) {
+    if billing::is_running(&context.client, lease).await == Ok(false) {
         return;
     }
     let why = match context.job.rental(index).paid_until {
@@ -78,10 +80,10 @@ pub(crate) async fn start(context: &Context, index: usize, lease: u64) {
     context.emit(JobEvent::NotRenewed { lease, why });
 }
 
-/// Notes what the provider has renewed, and sends a renewal that it has missed. Returns the seconds until the next look.
-pub(crate) async fn watch(context: &Context, rental: &Rental, lease: u64) -> Result<u64> {
-    if billing::seconds_left(&context.client, lease).await? == 0 {
-        return Ok(u64::MAX);
+/// Notes what the provider has renewed, and sends a renewal that it has missed. Returns the time until the next look.
+pub(crate) async fn watch(context: &Context, rental: &Rental, lease: u64) -> Result<Duration> {
+    if !billing::is_running(&context.client, lease).await? {
+        return Ok(Duration::MAX);
     }
     let end = leases::existing_lease(context.client.chain(), lease).await?.end;
     if rental.paid_until != Some(end) {
@@ -90,7 +92,7 @@ pub(crate) async fn watch(context: &Context, rental: &Rental, lease: u64) -> Res
     let Some(status) = context.client.lease(lease).renewal().await? else {
         // The transaction with the mark was lost.
         mark(context, rental.index, lease).await?;
-        return Ok(0);
+        return Ok(Duration::ZERO);
     };
     match (status.state, status.problem()) {
         (RenewalState::Overdue, _) => drop(context.client.lease(lease).renew().await?),
@@ -98,7 +100,7 @@ pub(crate) async fn watch(context: &Context, rental: &Rental, lease: u64) -> Res
         (_, Some(problem)) => return Err(Error::new(ErrorKind::Funds, problem)),
         (_, None) => {}
     }
-    Ok((status.period_seconds / LOOKS_IN_PERIOD).into())
+    Ok(Duration::from_secs((status.period_seconds / LOOKS_IN_PERIOD).into()))
 }
 
 /// A mark of an earlier run stays, unless this run has a budget of its own.

@@ -13,17 +13,17 @@ use iono_client::keeper::{Selection, Workload};
 use iono_client::order::Unfinished;
 use iono_client::store::DeploymentRecord;
 use iono_client::{Client, Error, ErrorKind, OrderOptions, Result};
-use iono_primitives::CloseReason;
+use iono_primitives::{CloseReason, ProviderId};
 use iono_tasks::Backoff;
 
-use crate::billing::{self, Bill};
+use crate::billing::Bill;
 use crate::context::Context;
 use crate::event::JobEvent;
 use crate::job::Job;
 use crate::journal::NO_PROVIDER;
 use crate::label::labelled_spec;
 use crate::manifest::manifest;
-use crate::{inputs, payment, renewal};
+use crate::{billing, inputs, payment, renewal};
 
 /// How long an order may take to be mined and decided, so that it can be ended.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);
@@ -54,7 +54,7 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
         never = pay_during_upload(context, index), if is_own(&spec.image) => match never {},
     };
     let lease = client.lease(deployed.lease);
-    let provider = deployed.provider;
+    let provider = ProviderId(deployed.provider);
     job.update_rental(index, |rental| {
         rental.order = Some(lease.id());
         rental.provider = provider;
@@ -74,7 +74,11 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
             format!("the machine of lease {} keeps no outputs for a day", lease.id()),
         ));
     }
-    context.emit(JobEvent::LeaseReady { lease: lease.id(), provider, rate: deployed.rate_per_hour.clone() });
+    context.emit(JobEvent::LeaseReady {
+        lease: lease.id(),
+        provider: provider.0,
+        rate: deployed.rate_per_hour.clone(),
+    });
     payment::announce_deadlines(context, index, &deployed).await?;
 
     // The upload may take longer than the time that is paid.
@@ -127,7 +131,7 @@ async fn pay_during_upload(context: &Context, index: usize) -> Infallible {
     loop {
         tokio::time::sleep(MATCH_CHECK_INTERVAL).await;
         let Some(lease) = context.job.rental(index).order else { continue };
-        if billing::seconds_left(&context.client, lease).await.is_ok_and(|seconds| seconds > 0) {
+        if billing::is_running(&context.client, lease).await == Ok(true) {
             Box::pin(payment::keep_paid(context, index)).await;
         }
     }

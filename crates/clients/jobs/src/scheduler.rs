@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, OrderOptions, Result};
+use iono_primitives::ProviderId;
 use tokio::task::{JoinError, JoinSet};
 
 use crate::context::Context;
@@ -267,7 +268,7 @@ impl Scheduler {
 
     /// Writes the next order into the journal, which reserves its money. `None` if the supply plans none. The journal
     /// stays locked meanwhile, so no extension reserves the same money.
-    fn reserve_order(&mut self, avoided: &[u32], orders_left: usize) -> Result<Option<ReservedOrder>> {
+    fn reserve_order(&mut self, avoided: &[ProviderId], orders_left: usize) -> Result<Option<ReservedOrder>> {
         let Some(offer) = &self.offer else { return Ok(None) };
         let mut journal = self.context.job.lock_journal();
         let budget_left = self.context.budget.left(journal.state().cost());
@@ -417,7 +418,7 @@ impl Scheduler {
         match decision {
             AttemptDecision::Good => {}
             AttemptDecision::Differs { first_provider } => {
-                let providers = [first_provider, result.provider];
+                let providers = [first_provider.0, result.provider];
                 self.context.emit(JobEvent::Differs { task: attempt.task, providers });
             }
             AttemptDecision::Failed { retry } => {

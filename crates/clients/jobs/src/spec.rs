@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use iono_client::order::{Needs, ProviderFilter};
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
-use iono_primitives::Region;
+use iono_primitives::{ProviderId, Region};
 use iono_time::{DAY, HOUR};
 use serde::{Deserialize, Serialize};
 
@@ -164,13 +164,14 @@ pub struct Terms {
 
 impl Terms {
     /// Who may bid by the tenant's choice, without the avoided providers; `None` if nobody is left.
-    pub(crate) fn filter(&self, avoided: &[u32]) -> Option<ProviderFilter> {
+    pub(crate) fn filter(&self, avoided: &[ProviderId]) -> Option<ProviderFilter> {
         let chosen = if self.allow.is_empty() {
             ProviderFilter::Denied(self.deny.clone())
         } else {
             ProviderFilter::Allowed(self.allow.clone())
         };
-        chosen.without(avoided)
+        let avoided: Vec<u32> = avoided.iter().map(|provider| provider.0).collect();
+        chosen.without(&avoided)
     }
 }
 

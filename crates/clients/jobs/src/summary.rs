@@ -172,7 +172,7 @@ impl Summary {
         let leases = state.rentals.values().filter(|rental| rental.order.is_some() || !rental.is_closed);
         let leases = leases.map(|rental| LeaseCost {
             lease: rental.order,
-            provider: (rental.provider != NO_PROVIDER).then_some(rental.provider),
+            provider: (rental.provider != NO_PROVIDER).then_some(rental.provider.0),
             cost: amount(rental.cost),
             is_open: !rental.is_closed,
         });

@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 
 use iono_client::order::ProviderFilter;
 use iono_client::{Error, ErrorKind, U256};
+use iono_primitives::ProviderId;
 
 use crate::budget::{OrderPrice, Prepayment};
 use crate::spec::{JobSpec, Terms};
@@ -31,7 +32,7 @@ pub(crate) struct OrderPlan {
     pub(crate) bidders: ProviderFilter,
     pub(crate) prepayment: Prepayment,
     /// The providers that the tasks avoid for which it is sent.
-    pub(crate) avoided: Vec<u32>,
+    pub(crate) avoided: Vec<ProviderId>,
 }
 
 /// Why a job does not order a lease that it needs.
@@ -55,7 +56,7 @@ pub(crate) enum Stage {
     /// The order was not placed, or got no match.
     Unmatched,
     /// The order got a lease, which did not become ready.
-    Leased { provider: u32 },
+    Leased { provider: ProviderId },
 }
 
 /// What follows from an order that gave no lease for tasks.
@@ -67,7 +68,7 @@ pub(crate) enum Consequence {
     /// The RPC has failed, and not yet too often. The job orders again from the same providers.
     OrderAgain,
     /// The job orders again without this provider, unless it is the third in a row: [`Supply::provider_failed`].
-    AvoidProvider(u32),
+    AvoidProvider(ProviderId),
     /// Nobody at all took the order: [`NoOrder::NobodyBids`] for these tasks.
     WaitForRoom,
 }
@@ -89,12 +90,12 @@ pub(crate) struct Supply {
     terms: Terms,
     is_spread: bool,
     /// No order goes to these again. The latest is first, since an order can deny only a few.
-    failed_providers: Vec<u32>,
+    failed_providers: Vec<ProviderId>,
     failed_providers_in_a_row: u32,
     rpc_retries: usize,
     max_rpc_retries: usize,
     /// The lists of avoided providers for which [`NoOrder::NobodyBids`] holds.
-    without_bids: BTreeSet<Vec<u32>>,
+    without_bids: BTreeSet<Vec<ProviderId>>,
     /// Whether a task has run to its end, which shows that the image works.
     has_run_a_task: bool,
     stopped_ordering_for: Option<Obstacle>,
@@ -120,7 +121,7 @@ impl Supply {
     /// Plans the first of `orders` orders for tasks that avoid some providers.
     pub(crate) fn plan_order(
         &mut self,
-        avoided: &[u32],
+        avoided: &[ProviderId],
         orders: usize,
         price: &OrderPrice,
         budget_left: U256,
@@ -180,7 +181,7 @@ impl Supply {
 
     /// Notes that a provider has not started a lease, or has stopped serving it. A task that fails by its own exit code
     /// is no failure of its provider.
-    pub(crate) fn provider_failed(&mut self, provider: u32, error: Error) {
+    pub(crate) fn provider_failed(&mut self, provider: ProviderId, error: Error) {
         // The lease has to be replaced, so it is worth asking again for all tasks.
         self.without_bids.clear();
         if !self.failed_providers.contains(&provider) {

@@ -38,7 +38,7 @@ pub(crate) async fn claim_leases(client: &Client, job: &Job) -> Result<()> {
     let open: Vec<u64> = job.state().open_rentals().filter_map(|rental| rental.order).collect();
     let mut running = Vec::new();
     for lease in open {
-        if billing::seconds_left(client, lease).await? > 0 {
+        if billing::is_running(client, lease).await? {
             running.push(client.lease(lease));
         }
     }

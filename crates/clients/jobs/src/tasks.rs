@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use iono_primitives::ProviderId;
+
 use crate::common_failure::CommonFailure;
 use crate::description::Description;
 use crate::event::JobEvent;
@@ -26,7 +28,7 @@ pub(crate) enum AttemptDecision {
     Good,
     /// A check has another result than the task had.
     Differs {
-        first_provider: u32,
+        first_provider: ProviderId,
     },
     Failed {
         retry: Retry,
@@ -50,7 +52,7 @@ pub(crate) struct Tasks {
     /// False in a run that only fetches what runs already.
     may_start: bool,
     /// The provider of each attempt that has failed in this run.
-    failed_attempts: HashMap<Item, Vec<u32>>,
+    failed_attempts: HashMap<Item, Vec<ProviderId>>,
     has_ended_early: bool,
     /// Whether the job has a join that is neither done, nor running, nor queued.
     is_join_pending: bool,
@@ -81,7 +83,9 @@ impl Tasks {
             let lacks_check = job.verified_tasks.contains(&task) && !state.checks.contains_key(&task);
             match success {
                 None => tasks.queue.push(Item::task(task), Vec::new()),
-                Some(result) if lacks_check => tasks.queue.push(Item::check(task), vec![result.provider]),
+                Some(result) if lacks_check => {
+                    tasks.queue.push(Item::check(task), vec![result.provider_id()])
+                }
                 Some(_) => {}
             }
         }
@@ -131,24 +135,24 @@ impl Tasks {
             if result.agrees_with(&first) {
                 return AttemptDecision::Good;
             }
-            return AttemptDecision::Differs { first_provider: first.provider };
+            return AttemptDecision::Differs { first_provider: first.provider_id() };
         }
         if result.is_success() {
             self.count_success(result);
             if self.may_start && job.verified_tasks.contains(&task) {
-                self.queue.push(Item::check(task), vec![result.provider]);
+                self.queue.push(Item::check(task), vec![result.provider_id()]);
             }
             return AttemptDecision::Good;
         }
 
         let item = Item { task, is_check };
         let failed_at = self.failed_attempts.entry(item).or_default();
-        failed_at.push(result.provider);
+        failed_at.push(result.provider_id());
         let is_retried = self.may_start && failed_at.len() <= retries_after(job, result) as usize;
         let mut retry = if is_retried { Retry::Queued } else { Retry::Never };
         if is_retried {
             let mut avoided = failed_at.clone();
-            avoided.push(first.provider);
+            avoided.push(first.provider_id());
             match &mut self.held {
                 Some(held) if !may_retry_now => {
                     held.push(item, avoided);

@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 use futures::future::try_join_all;
 use iono_client::network::NetworkRequest;
 use iono_client::{Error, ErrorKind, Lease, Result};
+use iono_primitives::ProviderId;
 use tokio::task::JoinSet;
 
 use crate::causes::Ending;
-use crate::checkpoint_transfer::{self, Saver, has_recent_copy};
+use crate::checkpoint_transfer::{Saver, has_recent_copy};
 use crate::context::Context;
 use crate::event::{JobEvent, Stream};
 use crate::follower_response::{Cause, FollowerResponse, RunState};
@@ -17,12 +18,12 @@ use crate::journal::{Attempt, Rental, TaskResult};
 use crate::manifest::SERVICE;
 use crate::node::{Interruption, Node, Request, RunRequest};
 use crate::options::{RunMode, Terminal};
-use crate::outcome::{self, FetchFailure, Outcome};
+use crate::outcome::{FetchFailure, Outcome};
 use crate::progress::{Exit, Progress};
 use crate::stop::{Stop, stop_run};
 use crate::task_log::TaskLog;
 use crate::task_range::JOIN_TASK;
-use crate::{billing, ended, inputs, outputs, renewal, scripts};
+use crate::{billing, checkpoint_transfer, ended, inputs, outcome, outputs, renewal, scripts};
 
 /// A node looks for a task's end after pauses of its running time divided by this, so a short task is not delayed.
 const PAUSE_DIVISOR: u32 = 50;
@@ -36,7 +37,7 @@ const LAST_LOG_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) struct Worker {
     /// The index of its rental.
     pub(crate) index: usize,
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     lease: Lease,
     nodes: Vec<Node>,
     port_forwards: JoinSet<()>,
@@ -105,7 +106,8 @@ impl Worker {
     async fn run_attempt(&mut self, context: &Context, attempt: Attempt) -> Result<Outcome> {
         let runs_once = context.spec().runs_once;
         let mut log = TaskLog::new(context, attempt);
-        let mut result = TaskResult { task: attempt.task, provider: self.provider, ..TaskResult::default() };
+        let mut result =
+            TaskResult { task: attempt.task, provider: self.provider.0, ..TaskResult::default() };
 
         let mut saver = Saver::new(context, &self.lease, attempt);
 
@@ -126,7 +128,7 @@ impl Worker {
             && let Err(error) = Box::pin(ended::wait_for_volumes(context, &self.lease)).await
         {
             // If the chain does not answer either, this machine is offline.
-            let has_ended = billing::seconds_left(&context.client, self.lease.id()).await == Ok(0);
+            let has_ended = billing::is_running(&context.client, self.lease.id()).await == Ok(false);
             if has_ended && followed.is_err() && has_recent_copy(context, attempt.task) {
                 return Ok(self.provider_failed(context, result, error));
             }
@@ -205,7 +207,7 @@ impl Worker {
     ) -> Result<Followed, Interruption> {
         let stop = stop_run(context, &self.lease, attempt.run).await;
         let is_unanswered = stop == Stop::Unanswered;
-        if is_unanswered && billing::seconds_left(&context.client, self.lease.id()).await == Ok(0) {
+        if is_unanswered && billing::is_running(&context.client, self.lease.id()).await == Ok(false) {
             return Err(Interruption::LeaseEnded);
         }
         // An earlier client may have started the task. Only in an array could the checkpoint be another task's.
@@ -339,7 +341,7 @@ impl Worker {
             Ok(code) => return Ok(Exit { code, error: None, ranks_with_outputs: vec![0] }),
             Err(error) => error,
         };
-        if billing::seconds_left(&context.client, self.lease.id()).await == Ok(0) {
+        if billing::is_running(&context.client, self.lease.id()).await == Ok(false) {
             return Err(Interruption::LeaseEnded);
         }
         // The command has ended with its connection, and its outputs may still be fetched.

@@ -34,8 +34,8 @@ fn orders_share_what_is_left() {
 #[test]
 fn a_lease_is_extended_at_half_of_its_time() {
     for (seconds_left, expected) in [
-        (Some(3_600), ExtensionDue::After { seconds: 1_800 }),
-        (Some(1_801), ExtensionDue::After { seconds: 1 }),
+        (Some(3_600), ExtensionDue::After(Duration::from_secs(1_800))),
+        (Some(1_801), ExtensionDue::After(Duration::from_secs(1))),
         (Some(1_800), ExtensionDue::Now),
         (Some(1), ExtensionDue::Now),
         (Some(0), ExtensionDue::Never),
@@ -49,7 +49,7 @@ fn a_lease_is_extended_at_half_of_its_time() {
 #[test]
 fn an_unattended_job_keeps_its_reserve_and_refills_it_at_once() {
     let ahead = PaidAhead { reserve_seconds: 10_000, step_seconds: 3_600 };
-    assert_eq!(ahead.extension_due(Some(11_801)), ExtensionDue::After { seconds: 1 });
+    assert_eq!(ahead.extension_due(Some(11_801)), ExtensionDue::After(Duration::from_secs(1)));
     assert_eq!(ahead.extension_due(Some(11_800)), ExtensionDue::Now);
     assert_eq!([11_800, 1_000].map(|left| ahead.wanted_seconds(left)), [1_800, 10_800]);
 }

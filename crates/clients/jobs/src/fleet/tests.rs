@@ -6,12 +6,12 @@ fn fleet(busy: &[u32], open_orders: usize) -> Fleet {
         max_leases: 4,
         is_spread: false,
         open_orders: (0..open_orders).map(|rental| (rental, Vec::new())).collect(),
-        busy_leases: (open_orders..).zip(busy.iter().copied()).collect(),
+        busy_leases: (open_orders..).zip(busy.iter().copied().map(ProviderId)).collect(),
     }
 }
 
 fn waiting(count: usize, avoided: &[u32]) -> WaitingTasks {
-    WaitingTasks { avoided: avoided.to_vec(), count }
+    WaitingTasks { avoided: avoided.iter().copied().map(ProviderId).collect(), count }
 }
 
 #[test]

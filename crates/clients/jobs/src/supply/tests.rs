@@ -9,7 +9,8 @@ fn price() -> OrderPrice {
 }
 
 fn plan(supply: &mut Supply, avoided: &[u32]) -> Result<OrderPlan, NoOrder> {
-    supply.plan_order(avoided, 1, &price(), U256::MAX)
+    let avoided: Vec<ProviderId> = avoided.iter().copied().map(ProviderId).collect();
+    supply.plan_order(&avoided, 1, &price(), U256::MAX)
 }
 
 fn bidders(supply: &mut Supply, avoided: &[u32]) -> Result<ProviderFilter, NoOrder> {
@@ -27,11 +28,11 @@ fn fail_order(supply: &mut Supply, avoided: &[u32], stage: Stage, kind: ErrorKin
 
 #[test]
 fn a_failed_order_is_repeated_only_if_another_provider_may_do_better() {
-    let leased = Stage::Leased { provider: 7 };
+    let leased = Stage::Leased { provider: ProviderId(7) };
     for (stage, kind, consequence, next_order) in [
-        (leased, ErrorKind::Provider, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
-        (leased, ErrorKind::Timeout, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
-        (leased, ErrorKind::NoMatch, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
+        (leased, ErrorKind::Provider, Consequence::AvoidProvider(ProviderId(7)), Ok(Denied(vec![7]))),
+        (leased, ErrorKind::Timeout, Consequence::AvoidProvider(ProviderId(7)), Ok(Denied(vec![7]))),
+        (leased, ErrorKind::NoMatch, Consequence::AvoidProvider(ProviderId(7)), Ok(Denied(vec![7]))),
         (leased, ErrorKind::Workload, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
         (Stage::Unmatched, ErrorKind::NoMatch, Consequence::WaitForRoom, Err(NoOrder::NobodyBids)),
         (Stage::Unmatched, ErrorKind::Funds, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
@@ -58,8 +59,9 @@ fn only_an_rpc_that_keeps_failing_ends_the_ordering() {
 fn an_image_that_has_run_is_tried_elsewhere() {
     let mut supply = Supply::new(&spec());
     supply.task_ended_on_usable_lease();
-    let consequence = fail_order(&mut supply, &[], Stage::Leased { provider: 7 }, ErrorKind::Workload);
-    assert_eq!(consequence, Consequence::AvoidProvider(7));
+    let consequence =
+        fail_order(&mut supply, &[], Stage::Leased { provider: ProviderId(7) }, ErrorKind::Workload);
+    assert_eq!(consequence, Consequence::AvoidProvider(ProviderId(7)));
 }
 
 #[test]
@@ -70,7 +72,7 @@ fn a_market_without_bids_is_asked_again_when_a_lease_is_gone() {
     supply.lease_closed();
     assert_eq!(bidders(&mut supply, &[]), Ok(Anyone));
     assert_eq!(bidders(&mut supply, &[1]), Err(NoOrder::NobodyBids));
-    supply.provider_failed(2, error(ErrorKind::Provider));
+    supply.provider_failed(ProviderId(2), error(ErrorKind::Provider));
     assert_eq!(bidders(&mut supply, &[1]), Ok(Denied(vec![1, 2])));
 }
 
@@ -87,7 +89,7 @@ fn three_different_providers_in_a_row_end_the_ordering() {
         let mut supply = Supply::new(&spec());
         for step in &history {
             match step {
-                Some(provider) => supply.provider_failed(*provider, error(ErrorKind::Provider)),
+                Some(provider) => supply.provider_failed(ProviderId(*provider), error(ErrorKind::Provider)),
                 None => supply.task_ended_on_usable_lease(),
             }
         }
@@ -117,6 +119,6 @@ fn a_spread_job_needs_the_money_for_all_of_its_nodes() {
 fn the_reason_for_giving_up_outlasts_later_failures() {
     let mut supply = Supply::new(&spec());
     fail_order(&mut supply, &[], Stage::Unmatched, ErrorKind::Funds);
-    supply.provider_failed(1, error(ErrorKind::Provider));
+    supply.provider_failed(ProviderId(1), error(ErrorKind::Provider));
     assert_eq!(supply.last_obstacle(), &Obstacle::Failure(error(ErrorKind::Funds)));
 }

@@ -18,9 +18,9 @@ fn state_with(results: impl IntoIterator<Item = TaskResult>) -> State {
 fn a_resumed_job_runs_what_has_not_succeeded_and_a_fetch_nothing() {
     let state = state_with([exited(0, 5, 1), exited(1, 5, 0), exited(2, 5, 0)]);
     let mut tasks = Tasks::remaining(&job(), &state, RunMode::Finish);
-    assert_eq!(tasks.queue.take(5), Some(Item::task(0)));
-    assert_eq!(tasks.queue.take(5), None);
-    assert_eq!(tasks.queue.take(6), Some(Item::check(1)));
+    assert_eq!(tasks.queue.take(ProviderId(5)), Some(Item::task(0)));
+    assert_eq!(tasks.queue.take(ProviderId(5)), None);
+    assert_eq!(tasks.queue.take(ProviderId(6)), Some(Item::check(1)));
     assert!(Tasks::remaining(&job(), &state, RunMode::Fetch).queue.is_empty());
 }
 
@@ -37,7 +37,9 @@ fn a_checkpoint_gives_further_attempts_only_after_the_loss_of_a_lease() {
 #[test]
 fn a_failed_task_is_retried_away_from_where_it_failed() {
     let mut tasks = Tasks { may_start: true, ..Tasks::default() };
-    for (provider, avoided) in [(5, Some(vec![5])), (6, Some(vec![5, 6])), (7, None)] {
+    for (provider, avoided) in
+        [(5, Some(vec![ProviderId(5)])), (6, Some(vec![ProviderId(5), ProviderId(6)])), (7, None)]
+    {
         let result = exited(0, provider, 1);
         let attempt = Attempt { run: 0, task: 0, is_check: false };
         let decision = tasks.finish(&job(), &state_with([result.clone()]), attempt, &result);
@@ -46,7 +48,7 @@ fn a_failed_task_is_retried_away_from_where_it_failed() {
             AttemptDecision::Failed { retry: if avoided.is_some() { Retry::Queued } else { Retry::Never } }
         );
         assert_eq!(tasks.queue.waiting().pop(), avoided.map(|avoided| WaitingTasks { avoided, count: 1 }));
-        tasks.queue.take(9);
+        tasks.queue.take(ProviderId(9));
     }
 }
 
@@ -56,7 +58,7 @@ fn a_check_is_compared_only_if_it_has_ended() {
     let attempt = Attempt { run: 1, task: 1, is_check: true };
     for (check, expected) in [
         (exited(1, 6, 0), AttemptDecision::Good),
-        (exited(1, 6, 1), AttemptDecision::Differs { first_provider: 5 }),
+        (exited(1, 6, 1), AttemptDecision::Differs { first_provider: ProviderId(5) }),
         (TaskResult { exit_code: None, ..exited(1, 6, 0) }, AttemptDecision::Failed { retry: Retry::Queued }),
     ] {
         let mut tasks = Tasks { may_start: true, ..Tasks::default() };
@@ -73,7 +75,7 @@ fn the_join_is_queued_once_and_only_if_the_checks_agree() {
         state.checks.insert(1, exited(1, 6, code_of_check));
         let mut tasks = Tasks::remaining(&job, &state, RunMode::Finish);
         assert_eq!(tasks.queue_join_if_due(&state), is_due);
-        assert_eq!(tasks.queue.take(5), is_due.then_some(Item::task(JOIN_TASK)));
+        assert_eq!(tasks.queue.take(ProviderId(5)), is_due.then_some(Item::task(JOIN_TASK)));
         assert!(!tasks.queue_join_if_due(&state));
     }
 }
@@ -86,7 +88,7 @@ fn attempts(mut job: Description, exit_code: fn(task: u32, provider: u32) -> u8)
     let mut tasks = Tasks::remaining(&job, &state, RunMode::Finish);
     let mut attempts = 0;
     while let Some((provider, item)) =
-        (5..8).find_map(|provider| Some((provider, tasks.queue.take(provider)?)))
+        (5..8).find_map(|provider| Some((provider, tasks.queue.take(ProviderId(provider))?)))
     {
         let result = exited(item.task, provider, exit_code(item.task, provider));
         state.results.insert(item.task, result.clone());
@@ -122,7 +124,7 @@ fn a_failure_whose_retry_is_held_back_is_not_final() {
         state.results.insert(result.task, result.clone());
         (tasks.finish(&job, &state, attempt, &result), tasks.held_failures(&state).len())
     };
-    while tasks.queue.take(5).is_some() {}
+    while tasks.queue.take(ProviderId(5)).is_some() {}
     finish(&mut tasks, exited(0, 5, 1));
     finish(&mut tasks, exited(1, 6, 1));
     assert_eq!(finish(&mut tasks, exited(2, 7, 1)), (AttemptDecision::Failed { retry: Retry::Held }, 3));

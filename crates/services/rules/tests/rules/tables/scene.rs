@@ -8,7 +8,7 @@ use iono_primitives::{LeaseId, ProviderId};
 use iono_service_rules::{
     Action, Bidders, ChainView, Claim, CloseReason, Decision, Eligibility, EndCause, Ended, Funds, Health,
     KeyState, LastOrder, Lease, Memory, Observation, Phase, Problem, Provider, Replica, Rollout, Settings,
-    State, Times, Version, decide, u64,
+    State, Times, Version, decide,
 };
 use iono_time::{Timestamp, YEAR, days};
 
