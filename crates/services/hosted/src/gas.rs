@@ -5,7 +5,7 @@ use std::time::Duration;
 use iono_client::chain::{GasCosts, GasUse};
 use iono_client::spending_keys::GasBalance;
 use iono_controller::{EXTENSION_GAS, Replicas, extension_gas};
-use iono_time::{DAY, days};
+use iono_time::DAY;
 
 /// A host's signer gets money for the gas of this many days and no more, since the host's provider can take it.
 const USUAL_DAYS: u64 = 30;

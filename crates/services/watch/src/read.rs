@@ -131,7 +131,7 @@ impl Hourly {
 /// Names each lease of a job after that job.
 fn name_leases(market: &mut Market, jobs: &[Job]) {
     let live = market.leases.iter_mut().map(|lease| (lease.health.id, &mut lease.health.name));
-    let ended = market.ends.iter_mut().map(|end| (end.id, &mut end.name));
+    let ended = market.ends.iter_mut().map(|end| (end.id.0, &mut end.name));
     for (lease, name) in live.chain(ended) {
         if let Some(job) = jobs.iter().find(|job| job.leases.contains(&lease)) {
             *name = Some(format!("job {}", job.name.as_ref().unwrap_or(&job.id)));

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::time::{Duration, Instant};
 
-use iono_time::days;
 use tokio::task::{AbortHandle, JoinSet};
 use tracing::{Instrument as _, Span};
 
@@ -39,6 +38,7 @@ impl<Key: JobKey, Outcome: Send + 'static> Jobs<Key, Outcome> {
 
     /// Starts a job that [is due](Self::is_due).
     pub(super) fn start(&mut self, key: Key, work: impl Future<Output = Outcome> + Send + 'static) {
+        // The box keeps the large future of a job from being copied on the stack while it is wrapped and spawned.
         let work = Box::pin(work);
         let task = self.tasks.spawn(async move { (key, work.await) }.instrument(key.span()));
         self.running.insert(key, task);
@@ -83,7 +83,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_job_that_hangs_holds_up_no_other() {
-        let day = days(1);
+        let day = iono_time::days(1);
         let mut jobs = Jobs::default();
         jobs.start("hangs", std::future::pending());
         jobs.start("ends", async { 7 });

@@ -4,7 +4,7 @@ use iono_controller::RuleState;
 use iono_controller::health::{self, Outage};
 use iono_health::{Change, Visibility};
 use iono_lease_api::Problem;
-use iono_primitives::{CloseReason, LeaseId, ProviderId};
+use iono_primitives::{CloseReason, LeaseId, ProviderId, WalletId};
 use iono_time::{DAY, MINUTE, days};
 
 use super::*;

@@ -6,12 +6,11 @@ use iono_bindings::LeaseWords;
 use iono_primitives::{CloseReason, LeaseId, ProviderId};
 use iono_service_rules::volume_handover::{Activity, Member};
 use iono_service_rules::{
-    self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Rollout, Version,
+    self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Version,
 };
 use iono_time::{HOUR, Timestamp};
 
 use super::Replica;
-use crate::controller::replica_steps::ProviderReport;
 use crate::controller::view::View;
 use crate::orders::Stage;
 use crate::workload::UNKNOWN_VERSION;
@@ -119,6 +118,8 @@ fn end_cause(stage: &Stage) -> EndCause {
 
 #[cfg(test)]
 mod tests {
+    use iono_service_rules::Rollout;
+
     use super::*;
 
     #[test]
