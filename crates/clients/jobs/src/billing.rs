@@ -33,10 +33,11 @@ pub(crate) async fn is_running(client: &Client, lease: u64) -> Result<bool> {
 
 /// Reads the bill of an order, whose lease has the same number.
 pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
-    let bill = Box::pin(read_bill(client, lease)).await?;
+    let read = || Box::pin(read_bill(client, lease));
+    let bill = read().await?;
     // A node that is adding the block with the close can answer one request from before that block, and another from
     // after it. A second reading may then give the exact cost.
-    if bill.is_final && bill.is_estimated { Box::pin(read_bill(client, lease)).await } else { Ok(bill) }
+    if bill.is_final && bill.is_estimated { read().await } else { Ok(bill) }
 }
 
 async fn read_bill(client: &Client, lease: u64) -> Result<Bill> {

@@ -82,7 +82,7 @@ impl Node {
 
     /// Sends a request once.
     pub(crate) async fn look(&mut self, lease: &Lease, request: RunRequest<'_>) -> Result<FollowerResponse> {
-        in_time(Box::pin(self.ask_once(lease, &Request::Run(request)))).await
+        in_time(self.ask_once(lease, &Request::Run(request))).await
     }
 
     /// Sends a request. After a failure it connects again, until the provider has been silent for the job's
@@ -97,7 +97,7 @@ impl Node {
         let mut silent_since: Option<Instant> = None;
         let mut is_explained = false;
         loop {
-            let error = match in_time(Box::pin(self.ask_once(lease, &request))).await {
+            let error = match in_time(self.ask_once(lease, &request)).await {
                 Ok(answer) => return Ok(answer),
                 Err(error) if error.kind == ErrorKind::Workload => return Err(Interruption::Failed(error)),
                 Err(error) => error,
@@ -163,7 +163,7 @@ pub(crate) async fn answer_of(
     command: Vec<String>,
     timeout: Duration,
 ) -> Result<String> {
-    let mut session = in_time(Box::pin(shell(lease, rank, command))).await?;
+    let mut session = in_time(shell(lease, rank, command)).await?;
     let until_end = async {
         let mut answer = Vec::new();
         while let Some(output) = session.output.try_next().await? {
@@ -187,8 +187,9 @@ async fn shell(lease: &Lease, rank: u32, command: Vec<String>) -> Result<ShellSe
     replica.shell(command, None, None).await
 }
 
-async fn in_time<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
-    within(ANSWER_TIMEOUT, request).await
+/// Limits a request to [`ANSWER_TIMEOUT`]. This is no `async fn`, which would hold the large request outside its box.
+fn in_time<T>(request: impl Future<Output = Result<T>>) -> impl Future<Output = Result<T>> {
+    within(ANSWER_TIMEOUT, Box::pin(request))
 }
 
 async fn within<T>(timeout: Duration, request: impl Future<Output = Result<T>>) -> Result<T> {

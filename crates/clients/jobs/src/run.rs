@@ -29,12 +29,14 @@ impl Job {
     ) -> Result<()> {
         self.description().check_client(client).await?;
         // A fetch of a job without leases changes nothing, so its earlier error still holds.
-        if options.mode == RunMode::Fetch && !self.state().has_open_rentals() {
-            return Box::pin(self.run_and_close(client, options, stop)).await;
+        let changes_nothing = options.mode == RunMode::Fetch && !self.state().has_open_rentals();
+        let run = Box::pin(self.run_and_close(client, options, stop));
+        if changes_nothing {
+            return run.await;
         }
         self.set_last_error(None);
         self.set_gas_note(None);
-        let ran = Box::pin(self.run_and_close(client, options, stop)).await;
+        let ran = run.await;
         // The end of a dry run is no failure.
         self.set_last_error(ran.clone().err().filter(|error| error.plan.is_none()));
         Box::pin(self.note_gas(client)).await;

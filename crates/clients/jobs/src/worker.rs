@@ -33,7 +33,6 @@ const MAX_PAUSE: Duration = Duration::from_millis(100);
 const LAST_LOG_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A lease that is ready for tasks. Its async methods take `&mut self`, since its shell sessions are not `Sync`.
-/// They box their large steps: without optimisation, each caller has copies of a future on its stack, which overflows.
 pub(crate) struct Worker {
     /// The index of its rental.
     pub(crate) index: usize,

@@ -57,7 +57,7 @@ pub async fn status(tenant: &dyn Tenant, service: Named<'_>) -> Result<Status> {
     }
     match local_status(&folder, service).await? {
         Some(local) if local.state.may_be_replaced() => match service.host(tenant).await? {
-            Some(host) => Box::pin(host.report()).await,
+            Some(host) => host.report().await,
             None => Ok(local),
         },
         Some(local) => Ok(local),
@@ -121,7 +121,7 @@ async fn local_status(folder: &Folder, service: Named<'_>) -> Result<Option<Stat
 async fn status_from_elsewhere(tenant: &dyn Tenant, service: Named<'_>) -> Result<Status> {
     let service = service.find(tenant).await?;
     match Host::find(tenant.client().await?, &service).await? {
-        Some(host) => Box::pin(host.report()).await,
+        Some(host) => host.report().await,
         None => {
             let mut status = service.status_on_chain().await?;
             tenant.folder_of(&service.name)?.complete(&mut status);

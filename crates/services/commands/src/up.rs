@@ -87,7 +87,7 @@ impl Installed {
     /// The service as it is now.
     pub async fn started(self) -> Result<Started> {
         let status = match &self.controller {
-            Controller::Hosted(owned) => Box::pin(owned.host.report()).await?,
+            Controller::Hosted(owned) => owned.host.report().await?,
             Controller::Local { folder, service } => {
                 let mut status = match folder.status().await? {
                     Some(status) => status,

@@ -55,7 +55,7 @@ pub(super) async fn check(
         .hint("nothing is paid; `iono market` shows who offers what"));
     }
     // This fails if the images run at none of them.
-    let listed = Box::pin(client.itemised_prices(&manifest, &options)).await?;
+    let listed = listed_prices(&client, &manifest, &options).await?;
     let affordable = suitable.iter().filter(|provider| provider.is_within_max_rate != Some(false)).count();
     if affordable == 0 {
         let offered = payer.token.hourly(description.terms.max_rate);
@@ -79,7 +79,15 @@ pub(super) async fn check(
 /// The lowest price that a provider lists for a replica, if any does.
 pub(super) async fn lowest_price(payer: &Payer, description: &Description) -> Option<ListedPrice> {
     let (client, manifest, options) = order_of(payer, description);
-    Box::pin(client.itemised_prices(&manifest, &options)).await.ok()?.first().copied()
+    listed_prices(&client, &manifest, &options).await.ok()?.first().copied()
+}
+
+async fn listed_prices(
+    client: &Client,
+    manifest: &Manifest,
+    options: &OrderOptions,
+) -> Result<Vec<ListedPrice>> {
+    Box::pin(client.itemised_prices(manifest, options)).await
 }
 
 fn order_of(payer: &Payer, description: &Description) -> (Client, Manifest, OrderOptions) {

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use iono_service_rules::volume_handover::Step;
 use iono_tasks::{Backoff, Retries};
 
-
 /// The backoff after a failed step. Each attempt may stop the primary, and pays for what it has uploaded.
 const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration::from_hours(1));
 /// The pause after a failed snapshot lasts so many times as long as the attempt, up to the interval.

@@ -5,9 +5,7 @@ use std::time::Duration;
 use iono_bindings::LeaseWords;
 use iono_primitives::{CloseReason, LeaseId, ProviderId};
 use iono_service_rules::volume_handover::{Activity, Member};
-use iono_service_rules::{
-    self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Version,
-};
+use iono_service_rules::{self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Version};
 use iono_time::{HOUR, Timestamp};
 
 use super::Replica;
