@@ -91,7 +91,11 @@ fn snapshots(status: &SnapshotStatus) -> String {
 fn outages(all: &[Outage]) -> Option<String> {
     let latest = all.last()?;
     let length = format_span(latest.duration().as_secs());
-    Some(format!("{} within a day; the latest lasted {length}, until {}", all.len(), date(latest.until)))
+    Some(format!(
+        "{} within a day; the latest lasted {length}, until {}",
+        all.len(),
+        date(latest.until.as_secs())
+    ))
 }
 
 fn replica_row(replica: &ReplicaStatus) -> Vec<String> {

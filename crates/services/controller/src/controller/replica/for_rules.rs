@@ -119,6 +119,7 @@ mod tests {
     use iono_service_rules::Rollout;
 
     use super::*;
+    use crate::controller::replica_steps::ProviderReport;
 
     #[test]
     fn a_replica_whose_network_is_cut_shows_no_problem_of_its_version() {
