@@ -2,7 +2,7 @@
 //! roles. Each can be repeated after a kill at any point.
 //!
 //! The primary is the replica that has the data. A handover takes a last snapshot of it, the parting snapshot, and
-//! restores that in a new replica, the successor. A vault stores the snapshots and the record of these roles. `data.rs`
+//! restores that in a new replica, the successor. A vault stores the snapshots and the record of these roles. `data`
 //! says when a step runs.
 
 use std::path::PathBuf;
