@@ -236,10 +236,10 @@ mod tests {
         let observations = vec![of_owner, within_lease, observation(CONTAINER, "203.0.113.7:22")];
         let (mut session, directory) = (Session::default(), OneLease(Some(LeaseId(7))));
         assert_eq!(
-            session.attribute(observations, &directory, 100),
+            session.attribute(observations, &directory, OPENED_AT),
             [RecordedConnection::example(OPENED_AT, 7, 1)]
         );
-        assert_eq!(session.attribute(Vec::new(), &directory, 200), []);
+        assert_eq!(session.attribute(Vec::new(), &directory, OPENED_AT + Duration::from_secs(100)), []);
     }
 
     #[test]
