@@ -3,6 +3,7 @@
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::{Control, Description, Folder, Relocation, ServiceKey, Status, health, until_followed};
 use iono_hosted::{Host, OwnedHost};
+use iono_time::Timestamp;
 
 use crate::tenant::Tenant;
 
@@ -56,7 +57,7 @@ pub async fn status(tenant: &dyn Tenant, service: Named<'_>) -> Result<Status> {
     }
     match local_status(&folder, service).await? {
         Some(local) if local.state.may_be_replaced() => match service.host(tenant).await? {
-            Some(host) => Box::pin(host.report()).await,
+            Some(host) => host.report().await,
             None => Ok(local),
         },
         Some(local) => Ok(local),
@@ -70,7 +71,7 @@ pub async fn acknowledge_loss(tenant: &dyn Tenant, service: Named<'_>) -> Result
     let status = status(tenant, service).await?;
     let Some(loss) = status.finding(health::DATA_LOST) else { return Ok(None) };
     let acknowledge = |description: &mut Description| {
-        description.acknowledged_loss = loss.since;
+        description.acknowledged_loss = loss.since.map(Timestamp::from_secs);
         Ok(())
     };
     change(tenant, service, acknowledge).await?;
@@ -120,7 +121,7 @@ async fn local_status(folder: &Folder, service: Named<'_>) -> Result<Option<Stat
 async fn status_from_elsewhere(tenant: &dyn Tenant, service: Named<'_>) -> Result<Status> {
     let service = service.find(tenant).await?;
     match Host::find(tenant.client().await?, &service).await? {
-        Some(host) => Box::pin(host.report()).await,
+        Some(host) => host.report().await,
         None => {
             let mut status = service.status_on_chain().await?;
             tenant.folder_of(&service.name)?.complete(&mut status);

@@ -5,6 +5,9 @@
 //! [`Description`] with the steps of [`setup`]. A controller, which [`run`] starts, follows that description in its
 //! [`Folder`], signs with nothing but the key's signer, and writes its [`Status`] there. Commands reach it through
 //! [`Control`]. The decisions are those of `iono-service-rules`, and the traffic is that of `iono-gateway`.
+//!
+//! Large futures are boxed where they are awaited. Without optimisation each caller would have copies of them on its
+//! stack, which overflows.
 
 mod changes;
 mod control;
@@ -24,6 +27,7 @@ mod relocation;
 mod service_key;
 pub mod setup;
 mod signers;
+pub mod span_export;
 mod status;
 mod stored;
 mod unsaved;
@@ -42,7 +46,7 @@ pub use self::description::{
 };
 pub use self::ending::Ended;
 pub use self::folder::Folder;
-pub use self::host_renewal::{HOST_RENEWAL_SECS, renew_host_for};
+pub use self::host_renewal::{HOST_RENEWAL_TIME, renew_host_for};
 pub use self::listing::list;
 pub use self::logs::ReplicaLine;
 pub use self::relocation::Relocation;

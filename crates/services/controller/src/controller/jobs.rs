@@ -38,6 +38,7 @@ impl<Key: JobKey, Outcome: Send + 'static> Jobs<Key, Outcome> {
 
     /// Starts a job that [is due](Self::is_due).
     pub(super) fn start(&mut self, key: Key, work: impl Future<Output = Outcome> + Send + 'static) {
+        // The box keeps the large future of a job from being copied on the stack while it is wrapped and spawned.
         let work = Box::pin(work);
         let task = self.tasks.spawn(async move { (key, work.await) }.instrument(key.span()));
         self.running.insert(key, task);
@@ -82,7 +83,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_job_that_hangs_holds_up_no_other() {
-        let day = Duration::from_secs(iono_time::DAY);
+        let day = iono_time::days(1);
         let mut jobs = Jobs::default();
         jobs.start("hangs", std::future::pending());
         jobs.start("ends", async { 7 });

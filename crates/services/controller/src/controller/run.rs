@@ -8,20 +8,20 @@ use std::time::{Duration, Instant};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_gateway::Gateway;
 use iono_telemetry::{Process, Shutdown, TelemetryConfig};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tokio::time::MissedTickBehavior;
 
 use super::claim::Claim;
-use super::report::{self, Monitoring};
+use super::report::Monitoring;
 use super::saved::Saved;
 use super::schedule::Job;
-use super::{Controller, findings, note};
+use super::{Controller, findings, note, report};
 use crate::description::{Description, ListenerSettings};
 use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FILE};
 use crate::relocation::Relocation;
 use crate::signers::SignerSecret;
 use crate::status::{State, Status};
-use crate::stored;
+use crate::{span_export, stored};
 
 /// The longest time between two decisions, and between two looks at the folder.
 const TICK: Duration = Duration::from_millis(500);
@@ -74,7 +74,7 @@ struct Runner {
 }
 
 /// Runs a service's controller and gateway until a signal comes, or the service ends. The replicas stay as they are. It
-/// sets up the logs and the metrics of the process.
+/// sets up the logs, the metrics and the export of spans of the process.
 pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     let description = folder.read_description()?.ok_or_else(|| {
         Error::new(ErrorKind::NotFound, format!("{} has no {DESCRIPTION_FILE}", folder.path().display()))
@@ -95,8 +95,11 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     let mut listener = description.listener.clone();
     listener.listen = options.listen.unwrap_or(listener.listen);
     listener.https = listener.https.filter(|_| !options.behind_proxy);
-    let telemetry =
-        TelemetryConfig { listen: options.metrics.or(listener.metrics), ..TelemetryConfig::default() };
+    let telemetry = TelemetryConfig {
+        listen: options.metrics.or(listener.metrics),
+        otlp_endpoint: span_export::endpoint(),
+        ..TelemetryConfig::default()
+    };
     let process = Process::start(&telemetry, &[]).or_fail(ErrorKind::Setup, "cannot start the controller")?;
     let monitoring = Monitoring::new(&process.health);
     process.serve_health().await.or_fail(ErrorKind::Setup, "cannot serve metrics")?;
@@ -132,7 +135,9 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     };
     runner.run(&process.shutdown).await;
     process.shutdown.begin();
-    runner.finish().await?;
+    let finished = runner.finish().await;
+    span_export::finish(&process.shutdown).await;
+    finished?;
     process.shutdown.outcome().or_fail(ErrorKind::Failed, "the controller has failed")
 }
 
@@ -238,7 +243,7 @@ impl Runner {
     fn report(&mut self) {
         let mut status = report::status(&self.controller, self.is_hosted);
         let vitals = findings::vitals(&self.controller, status.serving);
-        self.controller.outages.note(&vitals, unix_now());
+        self.controller.outages.note(&vitals, Timestamp::now());
         findings::add(&self.controller, &vitals, self.serves_only, &mut status);
         status.url = Some(self.listener.url());
         self.monitoring.publish(&status, &vitals);

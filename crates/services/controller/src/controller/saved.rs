@@ -4,12 +4,14 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::Address;
+use iono_primitives::LeaseId;
 use iono_service_rules::Memory;
 use iono_service_rules::health::Outages;
 use serde::{Deserialize, Serialize};
 
 use super::releases::Releases;
-use super::replicas::{Facts, Replicas};
+use super::replica::Facts;
+use super::replicas::Replicas;
 use super::workload_failure::WorkloadFailure;
 use crate::description::Description;
 use crate::folder::{Folder, STATE_FILE};
@@ -25,7 +27,7 @@ pub(super) struct Saved {
     pub(super) releases: Releases,
     /// The number of the group's orders that were looked at. Those of them that still matter are in `replicas`.
     pub(super) orders_read: u64,
-    pub(super) replicas: BTreeMap<u64, Facts>,
+    pub(super) replicas: BTreeMap<LeaseId, Facts>,
     #[serde(default)]
     pub(super) outages: Outages,
     #[serde(default)]
