@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use iono_client::time::format_span;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_controller::span_export::OTLP_VARIABLE;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -66,6 +67,7 @@ impl ShellCommand {
             command.env(variable, document.get(field).and_then(Value::as_str).unwrap_or_default());
         }
         command.env_remove(WEBHOOK_VARIABLE);
+        command.env_remove(OTLP_VARIABLE);
         // Stdout has only messages, so that a program can read it.
         command.stdin(Stdio::piped()).stdout(std::io::stderr());
         command.process_group(0).kill_on_drop(true);
@@ -95,7 +97,7 @@ mod tests {
     async fn the_text_arrives_as_it_is_and_is_not_run() {
         let folder = tempfile::tempdir().unwrap();
         let text = "'; \"$(touch made)\" `touch made`".to_owned();
-        let message = Message { text, ..Message::test(Address::ZERO, 0) };
+        let message = Message { text, ..Message::test(Address::ZERO, iono_time::Timestamp::EPOCH) };
         let line = format!(
             r#"cd '{}' && cat > stdin && printf '%s %s' "$IONO_WATCH_SEVERITY" "$IONO_WATCH_TEXT" > variables"#,
             folder.path().display()
@@ -109,7 +111,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_command_that_fails_or_hangs_has_not_delivered() {
-        let message = Message::test(Address::ZERO, 0);
+        let message = Message::test(Address::ZERO, iono_time::Timestamp::EPOCH);
         let failure = command("exit 3".to_owned()).run(&message).await.unwrap_err();
         assert_eq!(failure.message, "the command failed (exit status: 3)");
         let hanging = ShellCommand { line: "sleep 600 | cat".to_owned(), time_limit: Duration::from_secs(1) };
