@@ -19,7 +19,7 @@ use crate::events;
 pub struct Balances {
     /// Balance of the escrow contract in the token's contract.
     pub escrow: u128,
-    /// Free in wallets.
+    /// Free in tenants' escrow accounts, which the contract calls wallets.
     pub wallets: u128,
     /// Reserved by open orders.
     pub reserved: u128,
@@ -66,11 +66,13 @@ pub async fn read(chain: &DynProvider, book: &AddressBook, token: u16) -> Result
     let escrow = IEscrow::new(book.escrow, chain);
     let held = IERC20::new(asset, chain).balanceOf(book.escrow).block(block).call().await?;
 
+    // What tenants can withdraw.
     let mut wallets = U256::ZERO;
     for wallet in 1..=escrow.walletCount().block(block).call().await?.to::<u64>() {
         wallets += escrow.balanceOf(U256::from(wallet), token_id).block(block).call().await?;
     }
 
+    // What open orders reserve and leases lock. A lease has the number of its order, so one loop finds both.
     let orders = IOrderBook::new(book.order_book, chain);
     let leases = ILeaseBook::new(book.lease_book, chain);
     let tokens = IPaymentTokens::new(book.payment_tokens, chain);
@@ -94,6 +96,8 @@ pub async fn read(chain: &DynProvider, book: &AddressBook, token: u16) -> Result
             leases.payeeOf(U256::from(order)).block(block).call().await?.as_slice(),
         ));
     }
+
+    // The contract has no list of its payees, so the others are found in events.
     for settled in events::all::<ILeaseBook::LeaseSettled>(chain, book.lease_book).await? {
         payees.insert(settled.event.provider);
     }
@@ -104,6 +108,8 @@ pub async fn read(chain: &DynProvider, book: &AddressBook, token: u16) -> Result
     for charged in events::all::<IEscrow::Charged>(chain, book.escrow).await? {
         payees.insert(charged.event.payee);
     }
+
+    // What payees have earned and not yet taken out.
     let (mut ledgers, mut fees) = (U256::ZERO, U256::ZERO);
     for payee in payees {
         let ledger = escrow.ledgerOf(payee, token_id).block(block).call().await?;

@@ -1,5 +1,7 @@
 //! The clock by which daemons count slots. It stands still until the test sets it, so a busy machine misses no
 //! deadline and an hour passes in seconds.
+//!
+//! A slot is the 24th part of an era, and has one round of the checks of providers.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -33,7 +35,7 @@ impl SlotClock {
     /// As [`SlotClock::start`], with the file in this folder.
     ///
     /// # Errors
-    /// The same.
+    /// As [`SlotClock::start`].
     pub async fn start_in(dir: &Path, anvil: &Anvil, slots: Slots) -> Result<Self> {
         let clock = Self { file: dir.join("clock"), slots };
         clock.set(anvil.now().await?)?;
@@ -109,7 +111,8 @@ impl SlotClock {
     }
 
     async fn begin(&self, anvil: &Anvil, slot: u64) -> Result<u64> {
-        // The chain first: it refuses the report of a slot that is not over there.
+        // The chain's time is set first. Otherwise a daemon could report the previous slot while the chain still counts
+        // it as running, and the report would be refused.
         anvil.set_time(self.slots.start(slot)).await?;
         self.set(self.slots.start(slot))?;
         // Daemons look for a new slot when they see a block.

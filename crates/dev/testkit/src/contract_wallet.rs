@@ -10,7 +10,8 @@ use serde_json::Value;
 
 use crate::Anvil;
 
-/// Takes a word with the receiver, a word with the wei, and then the data of a call. Anybody may use it.
+/// The wallet's EVM code. Its input is a word with the receiver, a word with the wei, and then the data of a call. It
+/// checks no signature, so anybody may use it.
 const CODE: Bytes = bytes!(
     "604036038060405f37" // Copies the data to memory.
     "5f5f825f6020355f355af1" // Makes the call.

@@ -121,8 +121,8 @@ impl Devnet {
         miner.moved_to(Anvil::start().await?).await
     }
 
-    /// Copies the state to another chain. That must not mine in intervals yet, since a block in the meantime would
-    /// have the old head as its parent.
+    /// Copies the state to another chain. The new chain must not mine in intervals yet, since a block in the meantime
+    /// would have the old head as its parent.
     async fn moved_to(self, anvil: Anvil) -> Result<Self> {
         let state = self.anvil.provider().anvil_dump_state().await?;
         ensure!(anvil.provider().anvil_load_state(state).await?, "Anvil refused the saved state");
@@ -236,7 +236,8 @@ impl Devnet {
         Ok(())
     }
 
-    /// Creates a wallet for `owner` and deposits test dollars; `amount` is in the smallest unit.
+    /// Creates an escrow account, which the contracts call a wallet, for `owner` and deposits test dollars; `amount` is
+    /// in the smallest unit.
     ///
     /// # Errors
     /// When a transaction fails.
@@ -279,7 +280,8 @@ impl Devnet {
             let call = IProviderRegistry::approveCall { proposal: proposed.proposal };
             receipt = self.send(&self.admin(), self.book.provider_registry, call).await?;
         }
-        // The registry's count of providers may include one that has registered since.
+        // The id comes from the receipt, since the registry's count of providers may include one that has registered
+        // later.
         let registered = receipt.decoded_log::<IProviderRegistry::ProviderRegistered>();
         let provider = registered.context("no ProviderRegistered")?.provider;
         self.stake(&setup.owner, self.book.staking_manager, provider, setup.stake).await?;

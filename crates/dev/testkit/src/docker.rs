@@ -34,7 +34,8 @@ pub async fn build(folder: &Path, name: &str) -> Result<()> {
     build_with(folder, name, async |_| Ok(())).await
 }
 
-/// As [`build`], after `prepare` has added files to the copy. They may depend on the folder's files only.
+/// As [`build`], after `prepare` has added files to the copy. The added files may depend only on the folder's files,
+/// since only those decide whether the image is built again.
 ///
 /// # Errors
 /// As [`hello_image`], or those of `prepare`.

@@ -47,9 +47,11 @@ struct State {
     fault: watch::Sender<Option<DockerFault>>,
     /// Fields that replace those of the engine's `/info`.
     info: Mutex<serde_json::Map<String, Value>>,
+    /// The bodies of the requests to create a container.
     creations: Mutex<Vec<Value>>,
     /// Ids of the containers for which cards were requested.
     with_cards: Mutex<HashSet<String>>,
+    /// The containers that were paused through this proxy, for [`DockerFault::FilesChurn`].
     paused: Mutex<HashSet<String>>,
 }
 
@@ -154,6 +156,8 @@ impl State {
             answer.body.as_object_mut().context("no object")?.extend(self.info.lock().clone());
             return answer.send(&mut client).await;
         }
+
+        // All other requests go to the engine unchanged. Pauses are only noted.
         if head.path().ends_with("/pause") {
             self.paused.lock().insert(head.container().to_owned());
         } else if head.path().ends_with("/unpause") {
@@ -165,6 +169,7 @@ impl State {
         Ok(())
     }
 
+    /// Records a request to create a container, and sends it to the engine without its cards.
     async fn create(&self, head: &Head, mut body: Value) -> Result<DockerResponse> {
         self.creations.lock().push(body.clone());
         let cards = body["HostConfig"]["DeviceRequests"].take();

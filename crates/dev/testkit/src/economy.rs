@@ -34,6 +34,8 @@ impl Devnet {
         .await?;
         let this =
             Self::with_book(self.anvil, AddressBook { start_block: self.book.start_block, ..book }).await?;
+
+        // Fills the pool as Uniswap V2 expects it: both tokens are sent to the pair, and then its `mint` is called.
         let reserve =
             ISwapReserve::new(this.book.swap_reserve.context("no SwapReserve")?, this.anvil.provider());
         let (pool, admin) = (reserve.pair().call().await?, this.admin());

@@ -129,7 +129,7 @@ impl Guide {
         self.workplace.add_program(name, path)
     }
 
-    /// Has a bash script do what takes a person or a whole machine.
+    /// Replaces a program by a bash script, where the real one needs a person or would change this machine.
     ///
     /// # Errors
     /// When it cannot be written.
@@ -200,7 +200,8 @@ impl Guide {
         Ok(printed)
     }
 
-    /// A difference in the output does not stop the run, so that one run shows them all.
+    /// Runs steps in order, and returns what they printed. A failed command ends the run. A difference in the output
+    /// fails it only at the end, so that one run shows all differences.
     async fn run_steps(&mut self, steps: &[Step]) -> Result<String> {
         let mut printed = String::new();
         let mut differences = Vec::new();
@@ -255,7 +256,8 @@ impl Guide {
         }
     }
 
-    /// Output that never appears is no error here: the caller's comparison reports it, with what appeared instead.
+    /// Waits until a command in the background has printed what the page shows. A timeout is no error here: the
+    /// caller's comparison reports it, with what appeared instead.
     async fn wait_for_output(&self, started: &Finished, shown: &str) {
         let appeared = || {
             let printed = started.printed().ok();

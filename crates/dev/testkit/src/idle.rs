@@ -15,9 +15,10 @@ const TIMEOUT: Duration = Duration::from_secs(150);
 
 /// Checks that the only daemon behind `endpoint` makes at most 2.5 requests a block, and goes on reading.
 ///
-/// Blocks take a second, and six in a row have to meet the bound: so neither the daemon's start counts, nor a time in
-/// which a busy machine mines irregularly. With `REPLAY_ALL` they take two seconds, and 150 in a row have to meet it,
-/// first as they are and then with full bloom filters.
+/// Blocks take a second, and it is enough that some six in a row meet the bound. So neither the daemon's start counts,
+/// nor a time in which a busy machine mines irregularly. With the environment variable `REPLAY_ALL`, blocks take two
+/// seconds and 150 in a row have to meet it: first as they are, and then with full bloom filters, which exclude no
+/// logs.
 ///
 /// # Errors
 /// When it makes more, or Anvil does not answer.

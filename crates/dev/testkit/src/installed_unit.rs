@@ -1,5 +1,5 @@
-//! An installed systemd unit below another root folder, started without systemd: its user can read the unit's
-//! credentials only.
+//! Checks a daemon as its installed systemd unit would start it, but below another root folder and without systemd. The
+//! daemon runs as a user without privileges, who gets copies of only those secrets that the unit names as credentials.
 
 use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::os::unix::process::CommandExt as _;

@@ -59,6 +59,7 @@ impl Devnet {
         let rate = Rate::from_hourly(dollars)?;
         let order = self.order(tenant, wallet, rate).await?;
         self.bid(hot, order, rate).await?;
+        // An order can be resolved only when its bidding has closed and its seed exists.
         self.anvil.mine(3).await?;
         self.send(tenant, self.book.order_book, IOrderBook::resolveCall { order: order.into() }).await?;
         self.send(hot, self.book.lease_book, ILeaseBook::confirmCall { lease: order.into() }).await?;

@@ -1,4 +1,7 @@
 //! Match results as operators sign them, computed from the chain. Tests can choose right or wrong winners.
+//!
+//! Orders whose bidding closes in the same block are decided together. Each operator of the matching quorum signs the
+//! root of a Merkle tree of their winning bids, and one operator's signature is called its share.
 
 use std::collections::BTreeMap;
 

@@ -40,8 +40,8 @@ pub fn binary(name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// The folder with the binaries of this workspace. Cargo puts a test into `build/PACKAGE/HASH/out` below it, and
-/// a benchmark is one of the binaries.
+/// The folder with the binaries of this workspace. A test finds it above its own folder, which is
+/// `build/PACKAGE/HASH/out` below it. A benchmark is itself one of the binaries, so it takes its own folder.
 pub(crate) fn binaries_dir() -> Result<PathBuf> {
     let program = std::env::current_exe()?;
     let own_folder = program.parent().context("this program is in no folder")?;
@@ -62,7 +62,8 @@ pub fn chain_folder(chain_id: u64) -> Result<TempDir> {
 /// Ports outside the ephemeral range, in which the system could use a port at any time, and outside the NodePorts
 /// of a cluster.
 const PORTS: std::ops::Range<u16> = 10_000..20_000;
-/// The same for ranges of ports, above those of the Helm chart.
+/// The ports from which [`free_port_range`] takes its ranges. They also avoid the ephemeral range and the NodePorts,
+/// and lie above the ports of the Helm chart.
 const PORT_RANGES: std::ops::Range<u16> = 21_000..30_000;
 /// Number of ports in a range of [`free_port_range`].
 pub(crate) const PORTS_PER_RANGE: u16 = 100;

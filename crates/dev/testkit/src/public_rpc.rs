@@ -309,7 +309,8 @@ impl Endpoint {
                 None
             }
             Fault::NoFunction(selector) if method == "eth_call" => {
-                // A batch of views has the selector inside its code.
+                // The selector is replaced anywhere in the input, since a call that batches several views has it inside
+                // its code.
                 let input = request["params"][0]["input"].as_str().unwrap_or_default();
                 request["params"][0]["input"] =
                     json!(input.replace(&alloy::hex::encode(selector), "ffffffff"));
@@ -379,6 +380,7 @@ impl Endpoint {
         })
     }
 
+    /// Remembers the blocks that were served as `latest`, for [`Fault::LostBlock`].
     fn note_latest(&self, method: &str, request: &Value, answer: &Value) {
         if method == "eth_getBlockByNumber"
             && request["params"][0] == "latest"
@@ -390,6 +392,7 @@ impl Endpoint {
 }
 
 impl Faults {
+    /// The faults to apply to one request: all active ones, or in the random mode at most one.
     fn for_next_request(&mut self) -> Vec<Fault> {
         let Some((random, chance)) = &mut self.random else { return self.active.clone() };
         if self.active.is_empty() || !random.random_bool(*chance) {
@@ -400,6 +403,7 @@ impl Faults {
         vec![self.active[random.random_range(0..self.active.len())]]
     }
 
+    /// Counts a request, unless `most` were admitted in the last second already.
     fn admits(&mut self, most: usize) -> bool {
         let now = Instant::now();
         while self.recent.front().is_some_and(|at| now.duration_since(*at) >= Duration::from_secs(1)) {

@@ -34,8 +34,9 @@ impl Refund {
         Ok(refunds)
     }
 
-    /// Checks what a lease's tenant got back: exactly the settled seconds in the slots of downtime, at the lease's price
-    /// with the payer's fee. Each settlement rounds once.
+    /// Checks what a lease's tenant got back: exactly the settled seconds in the slots of downtime, at the lease's
+    /// price with the payer's fee. `down` has the numbers of those slots. Each settlement rounds, so the amount may
+    /// differ by two smallest units for each.
     ///
     /// # Errors
     /// When the chain has another refund, or does not answer.
@@ -46,6 +47,7 @@ impl Refund {
         down: &BTreeSet<u64>,
         slot_seconds: u64,
     ) -> Result<Self> {
+        // The seconds of downtime between the lease's confirmation and its last settlement.
         let id = U256::from(lease);
         let start =
             events::last::<ILeaseBook::LeaseConfirmed>(chain, lease_book, |event| event.lease == id).await?;
@@ -60,6 +62,7 @@ impl Refund {
         };
         let seconds: u64 = down.iter().map(in_slot).sum();
 
+        // Their price, compared with what the chain has refunded.
         let words = ILeaseBook::new(lease_book, chain).leaseWords(id).call().await?;
         let words = LeaseWords::read([words.word0, words.word1]);
         let gross = Rate(words.rate).gross(seconds, words.decimals);

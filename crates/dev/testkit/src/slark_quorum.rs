@@ -1,4 +1,7 @@
 //! Signs for all Slark operators of a devnet and moves its clock, so that eras with given results pass in seconds.
+//!
+//! An era has 24 slots, and each slot has one signed report on providers. A seat is one vote about one provider in one
+//! slot. After an era, the quorum signs its summary, and the records of providers and licenses are applied with proofs.
 
 use std::collections::BTreeSet;
 
@@ -18,11 +21,11 @@ use crate::Devnet;
 
 const NO_SLARK: &str = "the devnet has no Slark contracts";
 
-/// The keys of operators 1, 2, …
+/// A quorum that has the keys of all Slark operators, in the order of their ids from 1.
 pub struct SlarkQuorum<'a> {
     net: &'a Devnet,
     keys: Vec<SecretKey>,
-    /// The calendar.
+    /// Converts between times, slots and eras.
     pub slots: Slots,
 }
 
@@ -44,7 +47,7 @@ pub fn result(provider: u32, outcome: Outcome) -> ProviderResult {
 }
 
 impl<'a> SlarkQuorum<'a> {
-    /// For operators that have entered the set. Begins the next era, in which they count.
+    /// Makes the quorum of operators that have entered the set already. Begins the next era, from which they count.
     ///
     /// # Errors
     /// When the chain does not answer.
@@ -135,7 +138,7 @@ impl<'a> SlarkQuorum<'a> {
         net.send(&net.admin(), manager, IEraManager::applyLicensesCall { records, proofs }).await.map(drop)
     }
 
-    /// What follows from all logs of the chain.
+    /// The ledger of rewards, computed from all logs of the chain.
     ///
     /// # Errors
     /// When the chain does not answer.

@@ -8,7 +8,8 @@ use iono_bindings::{IERC20, IStakingManager};
 use crate::Devnet;
 
 impl Devnet {
-    /// Transfers whole SPON from the administrator to the owner of a provider or operator, and stakes them.
+    /// Transfers whole SPON from the administrator to the owner of a provider or operator, and stakes them. `staking`
+    /// is the staking contract of providers or that of operators, and `of` the id of the provider or operator.
     ///
     /// # Errors
     /// When a transaction fails.

@@ -1,5 +1,6 @@
-//! Keeps orders below the rate limits of Let's Encrypt, whatever tenants ask for. It allows an account 300 orders in
-//! three hours and 5 failed validations of a name in an hour, and issues 5 certificates for a name in a week.
+//! Keeps orders of certificates below the rate limits of Let's Encrypt, whatever tenants ask for. That authority allows
+//! an account 300 orders in three hours and 5 failed validations of a name in an hour, and issues 5 certificates for a
+//! name in a week.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,12 +11,13 @@ use serde::{Deserialize, Serialize};
 const MAX_ORDERS_IN_THREE_HOURS: usize = 200;
 /// Maximum number of certificate orders for one lease in three hours, so that it cannot use up the orders of all.
 const MAX_ORDERS_OF_LEASE_IN_THREE_HOURS: usize = 20;
-/// The wait after a failure. It doubles with each further one, up to [`MAX_WAIT`].
+/// How long a name is not ordered again after a failure. This doubles with each further failure, up to [`MAX_WAIT`].
 const FIRST_WAIT: Duration = Duration::from_mins(15);
 const MAX_WAIT: Duration = days(1);
 /// How long an order counts towards the limits on the number of orders.
 const ORDER_WINDOW: Duration = Duration::from_hours(3);
-/// The wait after a success, in case the certificate is lost or lives for hours.
+/// How long a name is not ordered again after a success. Even if its certificate is lost or lives only for hours, the
+/// name then stays below 5 certificates in a week.
 const WAIT_AFTER_SUCCESS: Duration = days(2);
 
 /// The orders that still count.
@@ -24,6 +26,7 @@ const WAIT_AFTER_SUCCESS: Duration = days(2);
 pub(crate) struct RateLimits {
     /// The time of each order, and the number of the lease that it was for.
     orders: Vec<(Timestamp, u64)>,
+    /// For each host name, its failures in a row and the earliest time of its next order.
     names: BTreeMap<String, Wait>,
 }
 
@@ -41,7 +44,7 @@ impl RateLimits {
             && recent().filter(|(_, of)| *of == lease).count() < MAX_ORDERS_OF_LEASE_IN_THREE_HOURS
     }
 
-    /// Counts an order as failed.
+    /// Records an order before it is sent. It counts as failed until [`Self::record_success`] says otherwise.
     pub(crate) fn record_order(&mut self, host: &str, lease: u64, now: Timestamp) {
         self.orders.retain(|(at, _)| now < *at + ORDER_WINDOW);
         self.orders.push((now, lease));

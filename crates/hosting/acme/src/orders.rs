@@ -39,7 +39,8 @@ impl Orders {
         self.store.certificate(host).filter(|stored| stored.not_after() > now)
     }
 
-    /// Whether the rate limits allow an order now. Each lease has a limit of its own.
+    /// Whether the rate limits allow an order now. Each `lease` has a limit of its own. A caller without leases passes
+    /// another number by which it groups its orders, such as one for each vault.
     #[must_use]
     pub fn is_allowed(&self, host: &str, lease: u64, now: u64) -> bool {
         self.limits.allows(host, lease, Timestamp::from_secs(now))

@@ -43,8 +43,9 @@ pub(crate) fn cpu_limit(source: &SystemRoot) -> Option<u64> {
     v2.chain(v1).min()
 }
 
-/// Directories of the cgroups that containers run in, for a controller of version 1, or for version 2: the topmost
-/// visible one, which in a system container (LXC) is its own, and those in which engines put containers.
+/// Directories of the cgroups whose limits apply to containers. `controller` names a controller of version 1, and
+/// `None` means version 2. The result has the topmost visible cgroup, which has the limits of a system container (LXC)
+/// if this runs in one, and the cgroups in which engines put containers.
 fn groups(source: &SystemRoot, controller: Option<&str>) -> Vec<String> {
     let has_it = |mount: &Mount| match controller {
         None => mount.kind == "cgroup2",

@@ -19,8 +19,8 @@ pub struct Cpu {
 
 impl Cpu {
     pub(crate) fn read(source: &SystemRoot) -> Result<Self, HardwareError> {
-        // The limits of the first process apply to all others; this one may be limited by its service manager
-        // alone.
+        // Threads are those that are online and that process 1 may use, since its limits apply to all other processes.
+        // This daemon's own set may be smaller, by a setting of its service manager that does not apply to containers.
         let status = source.optional("proc/1/status").map_or_else(|| source.read("proc/self/status"), Ok)?;
         let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
         let allowed = allowed.and_then(|list| ranges(list.trim()));
@@ -31,8 +31,12 @@ impl Cpu {
             online.ok_or_else(|| source.malformed("sys/devices/system/cpu/online", "a list of CPUs"))?;
         let overlap = |a: &(u32, u32), b: &(u32, u32)| (a.1.min(b.1) + 1).saturating_sub(a.0.max(b.0));
         let threads: u32 = allowed.iter().flat_map(|a| online.iter().map(move |b| overlap(a, b))).sum();
+
+        // A cgroup may allow less time than these threads have.
         let limit = cgroup::cpu_limit(source).and_then(|limit| u32::try_from(limit).ok());
         let all = threads.saturating_mul(1_000);
+
+        // The key of the processor's name depends on the architecture.
         let info = source.read("proc/cpuinfo")?;
         let names = ["model name", "Model", "Hardware", "cpu model"];
         let named = |name: &str| {

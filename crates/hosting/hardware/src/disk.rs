@@ -126,6 +126,7 @@ fn class_of_device(source: &SystemRoot, device: &str) -> StorageClass {
     slowest_class(source, name, 0)
 }
 
+/// The slowest class among the disks below a device. A RAID or a mapped device lists its parts in `slaves`.
 fn slowest_class(source: &SystemRoot, name: &str, depth: u8) -> StorageClass {
     let below = source.names(&format!("sys/block/{name}/slaves"));
     if below.is_empty() || depth > 8 {

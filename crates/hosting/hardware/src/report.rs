@@ -1,4 +1,6 @@
 //! The report of a node's agent (ST-1, ST-2): hardware, benchmark and current state of its machine.
+//!
+//! The agent is the program `node-agent`, which serves this report about the machine that it runs on.
 
 use std::path::Path;
 

@@ -174,6 +174,7 @@ impl<'a> Registry<'a> {
         Ok(Self { client: client.build()?, reference, login, allowed })
     }
 
+    /// Requests the image's manifest, and reads the digest or the reason for its absence from the response.
     pub(super) async fn ask(&self, method: Method) -> reqwest::Result<RegistryResponse> {
         match self.log_in(method).await? {
             Ok(admitted) => self.read_answer(admitted.response, &admitted.authorization).await,
@@ -181,13 +182,15 @@ impl<'a> Registry<'a> {
         }
     }
 
-    /// Whether the registry says that there is no such image. That it shows none to this login is something else.
+    /// Whether the registry says that there is no such image (404). An image that it refuses to this login does not
+    /// count as missing.
     pub(super) async fn lacks_image(&self) -> bool {
         let admitted = self.log_in(Method::HEAD).await;
         matches!(admitted, Ok(Ok(admitted)) if admitted.response.status() == StatusCode::NOT_FOUND)
     }
 
-    /// Requests the manifest, and once more with a login or a token if the registry asks for one.
+    /// Requests the manifest, and once more with a login or a token if the registry asks for one. The inner `Ok` has
+    /// the last response, of any status. The inner `Err` says why no such request could be made.
     async fn log_in(&self, method: Method) -> reqwest::Result<Result<Admitted<'a>, RegistryResponse>> {
         let address = Url::parse(&format!("https://{}/", self.reference.host));
         if let Some(answer) = address.ok().and_then(|url| self.refuse_address(&url)) {

@@ -1,4 +1,5 @@
-//! The layers and the configuration of an image, as a provider reads them past its engine.
+//! Reads the layers and the configuration of an image straight from its registry, without the container engine. A
+//! provider does this to check that a tenant's registry really has the layers that it lists.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ const MAX_LAYERS: usize = 128;
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 const LOCAL_ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
 
-/// A layer or a configuration. Both digests are only the registry's word.
+/// A layer or a configuration. Both digests are what the registry states; neither was checked against any bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Part {
     /// The digest of the part's unpacked bytes, by which engines know it.

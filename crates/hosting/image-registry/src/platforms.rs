@@ -118,8 +118,8 @@ impl<'a> ImageQuery<'a> {
         Registry::new(&self.reference, self.login, self.allowed).map_err(|why| why.to_string())
     }
 
-    /// Reads the image's builds and size. An environment takes further requests, so it may be empty without
-    /// `with_environment`.
+    /// Reads the image's builds and size. The environment variables of a build take further requests, so they may be
+    /// left empty unless `with_environment` is set.
     ///
     /// # Errors
     /// Why the registry does not tell.

@@ -2,6 +2,9 @@
 //!
 //! The provider's own login and mirror may reach its private images. So they are used only for a digest that the
 //! registry itself has just shown to a client without a login.
+//!
+//! A *wait* is the time for which a registry has asked, by `Retry-After`, not to repeat a request. A parameter
+//! `tenants` is the image and the login as the tenant has named them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,7 +19,7 @@ use crate::parts::RemoteImage;
 use crate::waits::{Request, Waits};
 use crate::{DigestLookup, allowed_addresses_of, ask, login_at, to_lookup};
 
-/// How long a mirror or login is left out that answers lookups, but fails pulls.
+/// How long the provider does not use one of its mirrors or logins after a pull from it has failed.
 const AVOIDANCE_TIME: Duration = Duration::from_secs(600);
 
 /// A provider's own ways to the public images of one registry.
@@ -108,6 +111,8 @@ impl Registries {
         self.waits.add(source.request(Method::GET), AVOIDANCE_TIME);
     }
 
+    /// The provider's mirror and login for an image, each naming it by its digest. There are none unless the registry
+    /// has shown that digest without a login, so that a tenant cannot reach the provider's private images.
     fn allowed_sources(&self, tenants: &Source, found: &DigestLookup) -> Vec<Source> {
         let DigestLookup::Digest(digest) = found else { return Vec::new() };
         if tenants.login.is_some() {

@@ -153,7 +153,8 @@ impl<H: Handler> Connection<H> {
     /// Waits until the proxy shuts down and the connection can be closed without losing a request, or until
     /// its first request is overdue.
     async fn until_closable(&self) {
-        // Clients repeat a request that fails on a connection that was idle, but not the first of a new one.
+        // A new connection is kept until its first request has come, even during a shutdown. Clients repeat a request
+        // that fails on a connection that was idle, but not the first request of a new connection.
         if timeout(self.handler.head_limits().timeout, self.requested.notified()).await.is_err() {
             return;
         }

@@ -16,7 +16,9 @@ pub(crate) struct Backend {
     pub(crate) ip: IpAddr,
     in_flight: AtomicUsize,
     removed: AtomicBool,
+    /// Is notified when the replica is removed, and when its last request ends.
     changed: Notify,
+    /// When a connection to it last failed, as [`ReplicaPool::elapsed_millis`]; 0 if none has.
     failed_at: AtomicU64,
 }
 
@@ -148,6 +150,8 @@ impl ReplicaPool {
         tokio::time::timeout(timeout, wait).await.ok().flatten()
     }
 
+    /// Starts a request on the least busy untried replica, preferring those without a recent failure. The search begins
+    /// one place further each time, so that equally busy replicas take turns.
     fn pick(&self, backends: &[Arc<Backend>], tried: &[IpAddr]) -> Option<InFlight> {
         let next_index = self.next_index.fetch_add(1, SeqCst);
         let count = backends.len();
@@ -157,6 +161,7 @@ impl ReplicaPool {
         best.start_request()
     }
 
+    /// Milliseconds since the pool was made, plus one, so that 0 can mean "never".
     fn elapsed_millis(&self) -> u64 {
         u64::try_from(self.created.elapsed().as_millis()).unwrap_or(u64::MAX).saturating_add(1)
     }

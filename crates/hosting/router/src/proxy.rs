@@ -29,7 +29,7 @@ pub(crate) struct Proxy {
     certificates: Certificates,
     limits: Limits,
     takeover: Takeover,
-    /// As [`crate::RouterConfig::trust_forwarded`].
+    /// Whether a request's own `X-Forwarded-*` headers are passed on: [`crate::RouterConfig::trust_forwarded`].
     trust_forwarded: bool,
     connections: Arc<ConnectionPool>,
     /// Metrics of responses by the first digit of their status.
@@ -78,6 +78,7 @@ impl Proxy {
         request: Request<Incoming>,
         peer: &Peer,
     ) -> Result<Response<ResponseBody>, RoutingError> {
+        // A connection serves only the hosts of the certificate with which it was opened.
         let host = headers::host_of(&request).or_else(|reason| refuse(StatusCode::BAD_REQUEST, reason))?;
         if let Some(Some(name)) = &peer.tls
             && *name != host
@@ -85,9 +86,13 @@ impl Proxy {
         {
             return refuse(StatusCode::MISDIRECTED_REQUEST, "this connection was opened for another host");
         }
+
+        // The router itself answers a certificate authority's HTTP-01 challenge.
         if let Some(answer) = self.certificates.challenge_answer(request.uri().path()) {
             return Ok(Response::new(ResponseBody::text(answer)));
         }
+
+        // Finds the service, and checks the request against its limits.
         let Some(target) = self.target_of(&host).await else {
             if !self.table.is_loaded() {
                 return refuse(
@@ -110,6 +115,7 @@ impl Proxy {
         self.send(request, peer, &host, &target, permit).await
     }
 
+    /// The service of a host. In the first minute after a restart, this waits for a route that is not back yet.
     async fn target_of(&self, host: &str) -> Option<Arc<Target>> {
         if let Some(target) = self.table.host(host) {
             return Some(target);
@@ -134,6 +140,8 @@ impl Proxy {
         let (mut head, body) = request.into_parts();
         let is_grpc = headers::is_grpc(head.version, &head.headers);
         self.prepare_headers(&mut head, peer, host, upgrade, is_grpc)?;
+        // An idle connection may be closed just as the request is sent, so only a request that may be repeated uses
+        // one.
         let mode = match () {
             () if is_grpc => ConnectionMode::Http2,
             () if head.method.is_idempotent() && options.retries_enabled() => ConnectionMode::Reuse,
@@ -157,6 +165,7 @@ impl Proxy {
                 answer = attempt(&self.connections, &head, &upload, &replica, target, mode).await;
             }
             match answer {
+                // The service's options ask for another replica after this status.
                 Ok((answer, _))
                     if attempts_left
                         && may_repeat
@@ -228,6 +237,7 @@ impl Proxy {
         Ok(())
     }
 
+    /// Turns a replica's response into the client's. After an upgrade, a task copies between both connections.
     fn answer(
         &self,
         mut answer: Response<Incoming>,
@@ -258,6 +268,7 @@ impl Proxy {
     }
 }
 
+/// Whether the service's `next_tries` and `next_timeout` leave room for another attempt.
 fn may_retry(target: &Target, search: &Search) -> bool {
     let options = &target.options;
     let tries = usize::try_from(options.next_tries).unwrap_or(usize::MAX);

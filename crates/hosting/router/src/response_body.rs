@@ -1,4 +1,5 @@
-//! The body of a response. While it is sent, its replica is not drained.
+//! The body of a response. Until all of it is sent, the request counts as in flight, so an update waits before it stops
+//! that replica.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};

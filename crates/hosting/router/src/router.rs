@@ -114,7 +114,8 @@ impl Router {
             let sockets = Arc::clone(&router.sockets);
             let table = Arc::clone(&router.table);
             let draining = router.draining.clone();
-            // What is released after the shutdown has begun stays open for the next process.
+            // This task closes sockets that are no longer used. It ends when the shutdown begins, so that the sockets
+            // which the shutdown releases stay open for the next process.
             router.tasks.spawn(async move {
                 draining.run_until_cancelled(takeover.close_unused(&sockets, &table)).await
             });
@@ -207,11 +208,13 @@ impl Router {
     /// Replaces all routes of a lease. Ports that are still used stay open, and services keep their replicas.
     ///
     /// # Errors
-    /// [`RouterError::HostTaken`], [`RouterError::PortTaken`], [`RouterError::AddressTaken`]; nothing is changed
-    /// then.
+    /// [`RouterError::HostTaken`], [`RouterError::PortTaken`], [`RouterError::AddressTaken`]; the routes stay as
+    /// they were then. But a port that was closed to give it another target is not opened again.
     pub async fn set_routes(&self, lease: LeaseId, routes: Vec<Route>) -> Result<(), RouterError> {
         let mut forwards = self.forwards.lock().await;
         self.table.check(lease, &routes)?;
+
+        // Opens the ports that are new or have another target. If one fails, those opened here are closed again.
         let mut opened: Forwards = HashMap::new();
         let node = self.config.ports_address;
         for route in &routes {
@@ -235,6 +238,8 @@ impl Router {
                 }
             }
         }
+
+        // Switches to the new routes, and closes the lease's ports that they do not use.
         let wanted = |key: &(Protocol, SocketAddr)| {
             routes
                 .iter()

@@ -1,5 +1,6 @@
-//! The first minute of a router that has inherited its sockets. Visitors are queued there already, while routes and
-//! certificates come back one by one, those of light nodes last. So a visitor waits for what is missing.
+//! The first minute of a router that has inherited its listening sockets from the previous process. Clients
+//! ("visitors") are queued at these sockets already, while routes and certificates come back one by one, those of light
+//! nodes last. So a visitor whose route or certificate is missing waits for it, instead of getting an error.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -43,6 +43,8 @@ pub(crate) async fn forward(socket: UdpSocket, target: Arc<Target>, limits: Limi
         };
         // ICMP errors for earlier answers appear here; each concerns only one client.
         let Ok((length, client)) = received else { continue };
+
+        // A client that has a session goes on with it, unless that session has just ended.
         let mut datagram = buffer[..length].to_vec();
         if let Some(session) = sessions.get(&client) {
             match session.try_send(datagram) {
@@ -50,6 +52,8 @@ pub(crate) async fn forward(socket: UdpSocket, target: Arc<Target>, limits: Limi
                 Err(mpsc::error::TrySendError::Closed(unsent)) => datagram = unsent,
             }
         }
+
+        // Any other client gets a new session, which counts against the lease's limit.
         sessions.retain(|_, session| !session.is_closed());
         let Ok(permit) = Arc::clone(&target.permits).try_acquire_owned() else {
             counter!("iono_router_refused_total", "reason" => "lease").increment(1);

@@ -1,4 +1,5 @@
-//! The output of containers as it is written, for their unfinished lines.
+//! Reads the output of containers as it is written. The engine logs a line only at its end, so this is the only way to
+//! see an unfinished line, such as a progress bar.
 
 use std::sync::Arc;
 

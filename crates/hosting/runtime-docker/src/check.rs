@@ -144,6 +144,8 @@ fn sandbox(name: &str, info: &SystemInfo) -> Enforcement {
         let note = format!("the engine has no runtime `{name}`; add it to `runtimes` in its daemon.json");
         return enforcement(Limit::Sandbox, false, note);
     };
+    // The arguments are joined by `=` and searched without their first dash, so `--network host` and `-network=host`
+    // match too.
     let arguments = runtime.runtime_args.as_deref().unwrap_or_default().join("=");
     let missing = GVISOR_ARGUMENTS.iter().find(|(argument, _)| !arguments.contains(&argument[1..]));
     if let Some((_, why)) = missing.filter(|_| is_gvisor(name, info)) {

@@ -19,7 +19,8 @@ pub struct DockerConfig {
     pub vault: Vault,
     /// Directory of volumes and saved logs. Without it tenants lose their volumes; nothing else depends on it.
     pub data_dir: PathBuf,
-    /// Directory for the list of what `data_dir` must have, best on another disk; `data_dir` itself without one.
+    /// Directory for the records of which volumes `data_dir` must have, by which their loss is noticed. It is best on
+    /// another disk. With `None` the records are in `data_dir` itself.
     pub state_dir: Option<PathBuf>,
     /// A tmpfs for secrets; `None` selects the first of `/run/ionosphere` and `/dev/shm/ionosphere` that is in
     /// memory.

@@ -1,7 +1,8 @@
 //! Files into and out of containers, as tar archives, by the engine's own calls. They need nothing of the image.
 //!
-//! The engine deletes a file before it writes the new one, and cannot rename. So each file is unpacked under a
-//! temporary name, and a hard link in the same archive then puts it in its place.
+//! The engine deletes a file before it writes the new one, and cannot rename, so a copy that breaks would lose the old
+//! file. Therefore each file is unpacked under a temporary name, and a hard link in the same archive then puts it in
+//! its place.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -26,7 +27,8 @@ const TEMPORARY_NAME: &str = ".iono-upload.part";
 /// Maximum number of temporary files of a copy; each takes a request to remove.
 const MAX_TEMPORARY_FILES: usize = 1_000;
 
-/// Whether the engine's calls would miss files. They work beneath a tmpfs, and a sandbox keeps its files to itself.
+/// Whether a copy at `path` has to go through a shell in the container, because the engine's calls would miss files.
+/// Those calls see the folder beneath a tmpfs instead of its content, and a sandbox keeps its files to itself.
 pub(crate) fn needs_shell(container: &Container, path: &str) -> bool {
     let is_in_memory = |mount: &&MountPoint| mount.source.as_deref().is_none_or(str::is_empty);
     let mounts = container.mounts.iter().filter(is_in_memory);
@@ -40,12 +42,15 @@ pub(crate) fn needs_shell(container: &Container, path: &str) -> bool {
 
 /// The temporary files of one copy. A hard link cannot leave its file system, so each mount needs its own.
 struct TemporaryFiles {
-    /// The last parts of the mounts' paths. The target may be a link, so whole paths cannot be compared.
+    /// The last parts of the mounts' paths. The folder that is copied into may be a link, so whole paths cannot be
+    /// compared.
     mount_names: BTreeSet<OsString>,
     used: BTreeSet<PathBuf>,
 }
 
 impl TemporaryFiles {
+    /// The temporary path for a file of the archive: in the nearest folder above it that has the name of a mount, or
+    /// else at the top of the copy.
     fn for_file(&mut self, path: &Path) -> io::Result<PathBuf> {
         let may_be_mount =
             |folder: &&Path| folder.file_name().is_some_and(|name| self.mount_names.contains(name));
@@ -111,6 +116,8 @@ pub(crate) async fn copy_in(
     copy.await.map_err(|error| RuntimeError::Engine(error.to_string()))?
 }
 
+/// Has the engine unpack an archive at `path`. If the archive's stream fails, its error is returned instead of the
+/// engine's.
 pub(crate) async fn unpack(
     engine: &Engine,
     container: &str,

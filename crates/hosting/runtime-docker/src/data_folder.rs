@@ -1,7 +1,10 @@
 //! The folder with volumes, saved logs, copies of manifests, uploaded blobs and the list of fetched images.
 //!
-//! The mount point of a missing disk looks like the folder of a first start. So the folder has a mark, and
-//! [`Records`] outside of it say whether there has to be one. Nothing is written to a folder that has lost its mark.
+//! The mount point of a missing disk is empty, and so looks like the folder of a first start. So the folder has a file
+//! as a mark, and [`Records`] outside of the folder say whether there has to be one. Nothing is written to a folder
+//! that has lost its mark.
+//!
+//! An *owner* is a party that runs containers, such as a provider or its challenges. Several may share the folder.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -56,6 +59,9 @@ impl DataFolder {
                 missing(&FolderError::Io { path: self.path().to_owned(), error: error.into() })
             });
         }
+
+        // The mark is missing or unusable. Whether data was lost depends on what the folder has, and on what it should
+        // have.
         let state_is_present = KINDS.iter().any(|kind| self.own(kind).exists());
         let state_is_expected = self.has_seen_mark.load(Ordering::Relaxed)
             || self.records.has_folder(self.path())
@@ -73,14 +79,14 @@ impl DataFolder {
         self.mark()
     }
 
-    /// Marks the folder, whatever it has lost.
+    /// Marks the folder without verifying it, and so accepts any loss of its content.
     pub(crate) fn mark(&self) -> Result<(), RuntimeError> {
         self.marked.accept_loss().map_err(write_error)?;
         self.has_seen_mark.store(true, Ordering::Relaxed);
         self.records.add_folder(self.path())
     }
 
-    /// Removes what this owner has made. The last owner takes the mark along, and the folder if it is empty then.
+    /// Removes what this owner has made. The last owner also removes the mark, and the folder if it is empty then.
     pub(crate) fn retire(&self) -> Result<(), RuntimeError> {
         let mut is_shared = false;
         for kind in KINDS {

@@ -12,7 +12,8 @@ use crate::volumes::Volumes;
 
 const MIB: u64 = 1 << 20;
 
-/// See [`iono_runtime::Runtime::disks`]. `data_dir` has the volumes; `layer_bytes` are in writable layers.
+/// Each disk with its free space and its room for leases: what they use and what is free, minus a reserve for images.
+/// `data_dir` has the volumes; `layer_bytes` are in writable layers. See [`iono_runtime::Runtime::disks`].
 pub(crate) async fn disks(
     data_dir: &Path,
     volumes: &Volumes,
@@ -22,6 +23,7 @@ pub(crate) async fn disks(
 ) -> Result<Vec<Disk>, RuntimeError> {
     let layers = image_space.layers_dir().await?;
     let images = fetched.bytes().await?;
+    // `first` and `second` are the device numbers of the engine's disk and of the volumes' disk.
     let ((first, free), (second, free_for_volumes)) =
         (device_and_free_bytes(&layers)?, device_and_free_bytes(data_dir)?);
     let reserved = images.max(image_space.max_bytes(free + images));

@@ -39,12 +39,12 @@ impl FetchedImages {
         self.dir.join(id.rsplit(':').next().unwrap_or(id))
     }
 
-    /// The folder for the claims on the layers of fetched images.
+    /// The folder that records which tenants have named which layers in images with a login: see `layer_claims`.
     pub(crate) fn claims_dir(&self) -> PathBuf {
         self.dir.join("claims")
     }
 
-    /// Makes the folder, without which the engine's images are not looked at.
+    /// Makes the folder. As long as it is missing, no image counts as fetched, and the engine's images are not listed.
     pub(crate) fn make_folder(&self) -> Result<(), RuntimeError> {
         fs::create_dir_all(&self.dir).map_err(|error| disk_error("write", &self.dir, &error))
     }
@@ -98,7 +98,8 @@ impl FetchedImages {
         let options = ListImagesOptionsBuilder::default().build();
         let listed = self.engine.docker()?.list_images(Some(options)).await.map_err(to_runtime_error)?;
         for image in &listed {
-            // The engine may finish a load after this daemon was killed or the lease has ended.
+            // An uploaded image without a file gets one here, so that it can be evicted. The engine may have finished
+            // loading it after this daemon was killed or the lease had ended.
             let owner = image.labels.get(UPLOADED_IMAGE).map(String::as_str);
             if owner == Some(self.engine.names.owner_hash()) && !self.contains(&image.id) {
                 // A full disk must not stop the eviction of the others.

@@ -71,7 +71,8 @@ impl ImageSpace {
         Ok((self.max_bytes(free + self.fetched.bytes().await?), path))
     }
 
-    /// The room for blobs, or the owner's limit for images if that is less.
+    /// Maximum bytes that tenants can upload: the room for uploaded blobs, or the owner's limit for images if that is
+    /// less.
     pub(crate) async fn upload_room(&self) -> Option<u64> {
         let of_blobs = self.blobs.max_bytes().await.ok()?;
         Some(of_blobs.min(self.max_bytes.unwrap_or(u64::MAX)))

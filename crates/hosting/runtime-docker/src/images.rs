@@ -1,5 +1,8 @@
 //! Finds or fetches images and pins them. A container is created from the engine's image id, never from a tag that
 //! may move. A tenant can use an image from a registry only if that registry would serve it to the tenant.
+//!
+//! An image is *pinned* by the id that a service's existing container has: the service keeps that image although its
+//! tag moves. In this file the *owner* is the machine's owner, whose own images every tenant may use.
 
 mod blob_hasher;
 mod load;
@@ -137,6 +140,7 @@ enum PullFailure {
     Oversize(Oversize),
     /// Another source may succeed.
     Source(RuntimeError),
+    /// The engine or this machine has failed, so no other source is tried.
     Machine(RuntimeError),
 }
 
@@ -239,6 +243,9 @@ impl Images {
         if local.is_none() && service.pull == PullPolicy::Never {
             return Err(unavailable("it is not on the node and the pull policy is `never`".to_owned()));
         }
+
+        // An image on the node may have come with another tenant's login. So the registry is asked whether this tenant
+        // may have it.
         let found = self.registries.look_up(&Source::of(service)).await?;
         if let Some(image) = local {
             let is_public = self.fetched.public_check_age(&image.id).is_some();
@@ -266,8 +273,8 @@ impl Images {
             || self.fetched.public_check_age(&image.id).is_some_and(|since| since < PUBLIC_CHECK_TTL)
     }
 
-    /// The image that a tenant names. The engine also finds an image by the first digits of its id, and an uploaded
-    /// one would pass for one of the machine's owner.
+    /// The image that a tenant names, unless it is an uploaded one. The engine also finds an image by the first digits
+    /// of its id, so a tenant could name another tenant's upload, which would pass for an image of the machine's owner.
     async fn inspect_named(&self, name: &str) -> Result<Option<Image>, RuntimeError> {
         Ok(self.inspect(name).await?.filter(|image| !image.is_uploaded))
     }
@@ -359,7 +366,8 @@ impl Images {
                 reason,
             }));
         };
-        // An image that was here before may be the owner's.
+        // Only a new image is recorded as fetched. One that was here before may be the owner's, which must never be
+        // evicted.
         if before.is_none_or(|before| before.id != image.id) {
             self.admit(&image, service.credentials.is_none(), room).await?;
         }
@@ -424,7 +432,8 @@ impl Images {
             | RuntimeError::Refused(message) => {
                 PullFailure::Source(self.registries.explain_failed_pull(source, message).await)
             }
-            // The disk had room a second ago, and the engine may only quote a tenant's registry. Nobody is blamed.
+            // The disk had room a second ago, and the engine's "no space" may only quote a tenant's registry. So this
+            // counts as an outage of the registry, for which neither tenant nor provider is blamed.
             RuntimeError::NoSpace(message) => {
                 PullFailure::Source(self.registries.unavailable(source, message))
             }

@@ -39,7 +39,8 @@ pub(crate) enum Reader {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Demand {
     pub(crate) layer: BlobDigest,
-    /// The compressed form that all of them have named. It serves for zstd, which is not unpacked here.
+    /// The digest of the layer's compressed form, if all other claims name the same one. A layer compressed with zstd
+    /// is not unpacked here, so only this digest can show it.
     agreed_blob: Option<BlobDigest>,
 }
 

@@ -1,7 +1,7 @@
-//! Sealed manifests, stored in the label of an empty engine volume: they can be found by any client of the engine,
-//! and no container is needed to write a file. A new version gets its own volume before the old one is removed.
-//! `docker volume prune` removes these volumes, since no container uses them, so a file in the data directory
-//! holds a second copy.
+//! Sealed (encrypted) manifests, stored in the label of an empty engine volume: they can be found by any client of the
+//! engine, and no container is needed to write a file. A new version gets its own volume before the old one is removed.
+//! `docker volume prune` removes these volumes, since no container uses them, so a file in the data directory holds a
+//! second copy.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -25,7 +25,7 @@ use crate::subnets::Ipv4Network;
 /// container as removed.
 const REMOVAL_RETRY: Backoff = Backoff::constant(Duration::from_millis(20)).attempts(51);
 
-/// The kind of a trial's network in its labels.
+/// The kind of a trial's network in its labels. A trial creates a network only to see whether the engine still can.
 const TRIAL_KIND: &str = "trial";
 /// A trial reserves its subnet under this number, which no lease has.
 const TRIAL_LEASE: LeaseId = LeaseId(u64::MAX);
@@ -119,8 +119,8 @@ impl Networks {
             labels: Some(self.engine.names.labels(lease, "network")),
             options: Some(HashMap::from([
                 ("com.docker.network.bridge.name".to_owned(), self.engine.names.bridge(lease)),
-                // The guard's rules decide about packets between containers. Without ICC the engine makes these
-                // packets pass iptables.
+                // The egress guard's rules decide about packets between containers. With inter-container communication
+                // (ICC) off, the engine makes these packets pass iptables.
                 (
                     "com.docker.network.bridge.enable_icc".to_owned(),
                     (self.egress != Egress::Guard).to_string(),

@@ -25,9 +25,11 @@ impl Content {
 
     pub(crate) fn new(image: &str, found: &DigestLookup, lease: Option<LeaseId>) -> Self {
         match found {
-            // With the digest alone, a tenant's registry could have another tenant's image refused.
+            // The name is part of the key. Otherwise a tenant's registry could state the digest of another tenant's
+            // image for one that is too large, and so have that image refused.
             DigestLookup::Digest(digest) => Self(format!("{image} {digest}")),
-            // The tag may move to a smaller image, which the next lease gets.
+            // Without a digest the entry holds for one lease only, since the tag may move to a smaller image before the
+            // next lease.
             DigestLookup::Unknown(_) => Self(format!("{image} {lease:?}")),
         }
     }

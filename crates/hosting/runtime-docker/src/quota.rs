@@ -33,11 +33,13 @@ const GUARD_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 const MIN_LIMIT: u64 = 1 << 20;
 /// Files on the host that the engine creates for each container, and that the container can write to.
 const ENGINE_FILES: [&str; 3] = ["hosts", "hostname", "resolv.conf"];
-/// After a pause for a measurement, a container runs so many times as long before the next one.
+/// A container that cannot be measured while it runs is paused for that. Before the next pause it runs this many times
+/// as long as the last pause took, but at most [`MAX_UNMEASURED`].
 const RUN_PER_PAUSE: u32 = 20;
 /// The longest time for which a container goes unmeasured, so that long pauses win a tenant no more time to write.
 const MAX_UNMEASURED: Duration = Duration::from_secs(30);
-/// Failed measurements in a row that make a problem. A single one may have met a container that was just ending.
+/// Number of failed measurements in a row after which a problem is reported. A single one may have met a container that
+/// was just ending.
 const FAILURES_OF_A_PROBLEM: u32 = 2;
 
 /// What is known of a running container.
@@ -144,7 +146,7 @@ impl DiskWatch {
             leases.entry(container.lease).or_default().push(container);
         }
         if !leases.is_empty() {
-            // This renews the answer once, and not in each task.
+            // The tasks need the engine's `info`. It is fetched here once, so that they all find it cached.
             self.engine.recent_info().await?;
         }
         Ok(leases)
@@ -174,6 +176,8 @@ impl DiskWatch {
 
     async fn enforce(&self, container: &Container, measured: &mut Measured) -> Result<(), RuntimeError> {
         let limit_bytes = container.quota.max(MIN_LIMIT);
+
+        // Measures the writable layer: while the container runs, or if that fails, during a pause.
         let size = match layer_size::by_engine(&self.engine, &container.id).await {
             Ok(bytes) => LayerSize::Bytes(bytes),
             Err(_) if measured.no_pause_before > Some(Instant::now()) => return Ok(()),
@@ -200,6 +204,8 @@ impl DiskWatch {
                 Some(reason)
             }
         };
+
+        // The limit is enforced also after a failed measurement, with the best number that is known.
         let used_bytes = measured.layer_bytes.saturating_add(self.bytes_beside_layer(container).await?);
         measured.used_bytes = Some(used_bytes);
         if used_bytes > limit_bytes {
@@ -223,7 +229,8 @@ impl DiskWatch {
     async fn stop_over_quota(&self, container: &Container, why: &str) -> Result<(), RuntimeError> {
         self.events.histories.mark_over_quota(&container.id);
         let docker = self.engine.docker()?;
-        // Without this the engine would restart it. A later process also reads the reason from it.
+        // The restart policy is removed, or the engine would start the container again. After a restart of this daemon,
+        // the missing policy also shows why the container was stopped.
         let never = RestartPolicy { name: Some(RestartPolicyNameEnum::NO), maximum_retry_count: None };
         let update = ContainerUpdateBody { restart_policy: Some(never), ..Default::default() };
         let updated = docker.update_container(&container.id, update.clone()).await;

@@ -18,7 +18,8 @@ impl Cleanup {
         let mut command = workplace.bash()?;
         command.args(["-c", SCRIPT, "cleanup", &shell.process_group()?.to_string()]);
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        // Ctrl-C and nextest's time limit signal the test's whole group.
+        // Ctrl-C and nextest's time limit signal the test's whole process group. In a group of its own, the script
+        // survives that.
         command.process_group(0);
         Ok(Self(command.spawn().context("cannot start bash")?))
     }

@@ -30,7 +30,7 @@ pub(super) fn report(name: &str, page: &str, differences: &[Difference]) -> Resu
     Ok(report)
 }
 
-/// The differences are in the page's order.
+/// The page with the real output in place of what it shows. `differences` have to be in the page's order.
 fn with_real_output(page: &str, differences: &[Difference]) -> String {
     let mut lines: Vec<String> = page.lines().map(str::to_owned).collect();
     // From the end, so that a replacement does not move the lines of those that are still to be made.

@@ -112,7 +112,9 @@ struct Direction {
     /// Probability, scaled to `u64::MAX`.
     loss: u64,
     random: StdRng,
+    /// The delayed packets, each with the time at which it is due.
     in_flight: VecDeque<(Instant, Vec<u8>)>,
+    /// The total size of the delayed packets.
     bytes: usize,
 }
 

@@ -104,7 +104,7 @@ impl Lab {
     /// When `ip` or `iptables` fails.
     pub fn uplink(&self) -> Result<IpAddr> {
         let (name, number) = (format!("lab{}", std::process::id()), std::process::id() % (1 << 14));
-        // Each process has its own subnet, so that parallel tests do not conflict.
+        // Each process has its own /30 subnet of 10.78.0.0/16, so that parallel tests do not conflict.
         let at = |last| Ipv4Addr::from((0x0a4e_0000 | number << 2) + last);
         let [here, there] = [at(1), at(2)];
         let gateway = &self.gateway;
@@ -125,7 +125,8 @@ impl Lab {
         Ok(here)
     }
 
-    /// Sets the router's route to this machine, if there is an uplink. A change of the router's address removes it.
+    /// Sets the router's route to this machine, if there is an uplink. A change of the router's address removes that
+    /// route, so it has to be set again then.
     fn route_to_host(&self) -> Result<()> {
         let Some(here) = self.host_address.get() else { return Ok(()) };
         self.router.ip(&["route", "replace", &format!("{here}/32"), "via", "10.77.0.1"])

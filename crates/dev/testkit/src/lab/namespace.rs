@@ -16,7 +16,7 @@ pub struct Namespace {
 }
 
 impl Namespace {
-    /// It is connected to nothing. No other one of this process may have the suffix.
+    /// Creates a namespace that is connected to nothing. `suffix` has to be unique within this process.
     ///
     /// # Errors
     /// Without root, or without `ip`.

@@ -14,10 +14,11 @@ use crate::{TEST_TIMEOUT, eventually};
 
 const MAIL_PORT: u16 = 25;
 const OPEN_PORT: u16 = 587;
-/// The server here reads what it gets, and the next one writes without end.
+/// The server at `SINK_PORT` reads what it gets, and the one at `SOURCE_PORT` writes without end.
 const SINK_PORT: u16 = 9_000;
 const SOURCE_PORT: u16 = 9_001;
-/// A speed is that of the measured bytes. The skipped ones come first, and use up the burst that a limit allows.
+/// A measurement of speed first skips `SKIPPED_MB`, which use up the burst that a limit allows. Then it takes the time
+/// of `MEASURED_MB`.
 const SKIPPED_MB: u64 = 3;
 const MEASURED_MB: u64 = 8;
 const MB: u64 = 1_000_000;
@@ -34,7 +35,7 @@ pub struct Visit {
 }
 
 impl Visit {
-    /// When it came, as a complaint would say it.
+    /// When the connection came, in RFC 3339, as a complaint about abuse would state it.
     #[must_use]
     pub fn time(&self) -> String {
         humantime::format_rfc3339_seconds(self.at).to_string()
@@ -126,11 +127,15 @@ impl Outside {
     pub async fn check_limits(&self, sh: &impl AsyncFn(String) -> String) -> Result<Visit> {
         let visit = eventually("a connection to an open port", TEST_TIMEOUT, || self.visit(sh)).await?;
         ensure!(!self.takes_mail(sh).await, "port {MAIL_PORT} is open");
+
+        // The bandwidth is within 10% of its limit in both directions.
         let speeds = [("up", self.upload_mbit(sh).await?), ("down", self.download_mbit(sh).await?)];
         for (direction, mbit) in speeds {
             eprintln!("{direction}: {mbit:.2} Mbit/s");
             ensure!((7.2..=8.8).contains(&mbit), "{mbit} Mbit/s {direction} with a limit of 8");
         }
+
+        // Of 100 connections at once, only as many arrive as two a second allow.
         let (before, start) = (self.visits(OPEN_PORT).len(), Instant::now());
         sh(format!("for i in $(seq 100); do nc -w 1 {} {OPEN_PORT} & done; wait", self.address)).await;
         let arrived = (self.visits(OPEN_PORT).len() - before) as u64;
@@ -171,7 +176,7 @@ impl Outside {
 }
 
 impl Drop for Outside {
-    /// The servers' sockets keep the namespace alive, and with it the link.
+    /// Deletes the link. It would not vanish with the namespace, which the servers' sockets keep alive.
     fn drop(&mut self) {
         let _ = ip_on_host(&["link", "del", &self.link]);
     }

@@ -1,5 +1,8 @@
 //! Drops single TCP segments from a packet that the kernel has not segmented yet (TSO). The remaining segments are
 //! joined to valid packets.
+//!
+//! Each packet begins with a `virtio_net_hdr`: byte 0 has its flags, byte 1 the kind of segmentation (GSO), and bytes 4
+//! and 5 the size of a segment. The IP and TCP headers follow.
 
 use super::tun::VNET_HEADER;
 
@@ -76,6 +79,8 @@ fn join_segments(packet: &[u8], layout: &Layout, from: usize, length: usize, cou
     if from + length < count {
         part[tcp + TCP_FLAGS] &= !FIN_PSH;
     }
+
+    // Length, id and sequence number become those of the remaining segments.
     let total = u16::try_from(part.len() - ip).unwrap_or(u16::MAX);
     set16(&mut part, ip + IP_LENGTH, total);
     let id = u16::from_be_bytes([part[ip + IP_ID], part[ip + IP_ID + 1]]);
@@ -84,6 +89,8 @@ fn join_segments(packet: &[u8], layout: &Layout, from: usize, length: usize, cou
     let sequence = u32::from_be_bytes([part[at], part[at + 1], part[at + 2], part[at + 3]]);
     let sequence = sequence.wrapping_add(u32::try_from(start).unwrap_or(u32::MAX));
     part[at..at + 4].copy_from_slice(&sequence.to_be_bytes());
+
+    // The changed headers need new checksums.
     set16(&mut part, ip + IP_CHECKSUM, 0);
     let header = !fold(sum(&part[ip..tcp]));
     set16(&mut part, ip + IP_CHECKSUM, header);

@@ -14,8 +14,8 @@ const VENDOR: &str = "0x1002";
 /// MiB of memory below which a card is taken for the graphics of a processor.
 const MIN_MEMORY: u64 = 3 << 10;
 
-/// Names by PCI device id, for cards whose driver reports no product name. [`Gpu::former_model`] depends on them, so
-/// further cards belong in [`super::pci`].
+/// Names by PCI device id, for cards whose driver reports no product name. [`Gpu::former_model`], the model name of
+/// releases up to 0.3.0, is computed from these names and must not change. So further cards belong in [`super::pci`].
 const NAMES: [(&str, &str); 14] = [
     ("0x740f", "MI210"),
     ("0x7408", "MI250X"),

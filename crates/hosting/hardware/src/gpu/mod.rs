@@ -32,7 +32,8 @@ pub struct Gpu {
 }
 
 impl Gpu {
-    /// See [`model::former_model_of`].
+    /// The name that releases up to 0.3.0 gave this card, which older prices, records and leases still have. See
+    /// [`model::former_model_of`].
     #[must_use]
     pub fn former_model(&self) -> GpuModel {
         model::former_model_of(&self.name, self.memory)

@@ -1,4 +1,7 @@
 //! The market's name for a card, from its PCI id and from what its driver reports.
+//!
+//! A name has a base, and if they are known an interface and the memory: `a100-sxm-80gi`. The table of PCI ids is
+//! preferred, since a driver's wording can change.
 
 use iono_primitives::GpuModel;
 
@@ -8,10 +11,11 @@ use super::pci::PciId;
 /// some of it.
 const SOLD_GIB: [u64; 26] =
     [2, 3, 4, 5, 6, 8, 10, 11, 12, 16, 20, 24, 32, 40, 48, 64, 80, 94, 96, 128, 141, 144, 180, 192, 256, 288];
-/// A further size of releases up to 0.3.0. Cards of 48 GiB report it while they correct errors.
+/// A further size in GiB that releases up to 0.3.0 rounded to. Cards of 48 GiB report it while they correct errors.
 const FORMER_GIB: u64 = 45;
 
-/// The market's name for a card whose PCI id is not known, as on a node of which only labels tell.
+/// The market's name for a card whose PCI id is not known, as on a cluster's node that describes its cards only by
+/// labels.
 #[must_use]
 pub fn model_of(name: &str, memory_mib: u64) -> GpuModel {
     identify(None, name, memory_mib)
@@ -40,14 +44,16 @@ pub(super) fn identify(pci_id: Option<PciId>, name: &str, memory_mib: u64) -> Gp
     compose(parts.base, product.interface.or(parts.interface), gib)
 }
 
-/// Whether a card is of the model that is `listed` for its PCI id. Its driver has `named` it.
+/// Whether a card is really of the model that the table has `listed` for its PCI id. `named` is the model according to
+/// the driver's name for the card, and `gib` its memory.
 fn is_card_of(listed: &GpuModel, named: &GpuModel, gib: Option<u64>) -> bool {
     let listed = listed.name();
-    // A virtual GPU or a partition has the id of the whole card.
+    // A virtual GPU or a partition has the id of the whole card, but less memory.
     if gib < listed.memory.map(u64::from) {
         return false;
     }
-    // Where models share an id, the driver tells them apart. But it names older laptops' chips as desktop cards.
+    // Where models share an id, the driver's name decides, if it is a known model. But drivers name older laptops'
+    // chips like desktop cards, so that name does not contradict the table.
     let named_base = named.resolved().base;
     !named.is_known() || listed.base == named_base || listed.desktop_base() == Some(named_base)
 }
@@ -96,6 +102,7 @@ impl ProductName {
 /// The smallest of the sizes that a card with this much reported memory can have; `None` if it reports none.
 fn round_up_to_gib(memory_mib: u64, sizes_gib: impl IntoIterator<Item = u64>) -> Option<u64> {
     let reported_gib = memory_mib.div_ceil(1_024);
+    // A card may report up to 1% more than the size under which it is sold.
     let min_gib = reported_gib - reported_gib / 100;
     let sold_gib = sizes_gib.into_iter().filter(|size| *size >= min_gib).min();
     (memory_mib > 0).then_some(sold_gib.unwrap_or(reported_gib))

@@ -1,6 +1,7 @@
 //! Pauses a container for a moment, so that its files hold still. To the rest of the runtime it keeps running.
 //!
-//! If this process is killed meanwhile, the next one finds the container not ready, and its apply resumes it.
+//! If this process is killed during the pause, the next process finds the container not ready, and resumes it when it
+//! applies the lease's workload.
 
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::net::UnixStream;

@@ -1,5 +1,8 @@
 //! Names and labels of everything that this runtime creates. It reads its state from the labels; they hold no
 //! secret.
+//!
+//! The *owner* is the provider for which this runtime works. Several can share an engine, and each sees only the
+//! objects with its own label.
 
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
@@ -131,13 +134,16 @@ pub(crate) struct Container {
     /// The registry's digest, or the image id if it came from no registry.
     pub(crate) digest: String,
     pub(crate) ports: Vec<Port>,
+    /// How long it may take to become ready.
     pub(crate) ready_within: Duration,
     pub(crate) http_probe: Option<HttpProbe>,
     /// The header `Host` of its probes, if that is not its address.
     pub(crate) probe_host: Option<String>,
+    /// The liveness probe, which restarts a hung replica.
     pub(crate) live: Option<Live>,
     pub(crate) is_sandboxed: bool,
     pub(crate) has_gpus: bool,
+    /// Whether it may reach nothing outside its lease.
     pub(crate) is_sealed: bool,
     pub(crate) restart: RestartPolicy,
     /// Seconds that its process has to stop before it is killed.

@@ -1,4 +1,6 @@
 //! The container engine as one owner sees it: the connection, the meaning of errors, and the owner's objects.
+//!
+//! The owner is the provider for which this runtime works. Several providers can share one engine.
 
 mod flavour;
 mod freeze;
@@ -124,7 +126,7 @@ pub(crate) fn http_status(error: &Error) -> Option<u16> {
     }
 }
 
-/// Treats a missing object as success.
+/// Treats a missing object as success, and also the statuses 304 and 409.
 pub(crate) fn ignore_missing<T>(result: Result<T, Error>) -> Result<(), RuntimeError> {
     match result {
         Err(error) if http_status(&error) == Some(404) => Ok(()),

@@ -30,6 +30,8 @@ impl Engine {
         let frozen_before = self.frozen.borrow().clone();
         let listed = self.docker()?.list_containers(Some(options)).await.map_err(to_runtime_error)?;
         let mut containers: Vec<Container> = listed.into_iter().filter_map(Container::read).collect();
+        // A container that this process has paused for a measurement counts as running. The pause may begin or end
+        // during the request, so the set of paused containers is read before and after it.
         for paused in containers.iter_mut().filter(|container| container.state == State::PAUSED) {
             if frozen_before.contains(&paused.id) || self.frozen.borrow().contains(&paused.id) {
                 paused.state = State::RUNNING;

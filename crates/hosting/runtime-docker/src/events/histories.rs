@@ -61,7 +61,8 @@ struct HistoryState {
     passed_probe: HashSet<String>,
     /// Containers whose present run was reported as ready.
     ready: HashSet<String>,
-    /// Containers that should run and do not. Their last exit is not the end of their work.
+    /// Containers that should run and do not, for example because their start has failed. Their last exit does not mean
+    /// that their work is done.
     hindrances: HashSet<String>,
 }
 
@@ -192,8 +193,9 @@ impl Histories {
         Ok(exit)
     }
 
-    /// Takes an exit whose event has not come, unless an event has followed the `known_exits` meanwhile. It is not
-    /// counted, since its event may still come.
+    /// Records an exit that the engine lists, but whose event has not come. Does nothing if the history no longer has
+    /// `known_exits` exits, since the event has then arrived meanwhile. The number of exits stays as it is, because a
+    /// late event would count this exit again.
     pub(crate) fn record_missed_exit(&self, id: &str, known_exits: u32, exit: Exit) {
         let mut state = self.lock();
         let Some(history) = state.histories.get_mut(id).filter(|history| history.exits == known_exits) else {
@@ -205,7 +207,8 @@ impl Histories {
         state.ready.remove(id);
     }
 
-    /// Waits for the reason of an exit.
+    /// Decides whether a pending exit was an OOM kill: from the kernel's log, or else by waiting for the engine's
+    /// event.
     pub(crate) async fn resolve(&self, pending_exit: PendingExit) -> Exit {
         let PendingExit { id, mut exit, exit_number, oom_event } = pending_exit;
         let newest = oom::newest_record(&id).await;

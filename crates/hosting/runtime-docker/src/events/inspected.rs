@@ -23,7 +23,8 @@ pub(super) fn history(
     let ended_at = millis(state.and_then(|state| state.finished_at.as_deref()));
     let policy =
         inspected.host_config.as_ref().and_then(|host| host.restart_policy.as_ref()).and_then(|p| p.name);
-    // Only the disk watch removes a container's restart policy.
+    // Only the disk watch removes a container's restart policy, when it stops the container for writing more than its
+    // quota.
     let stopped = container.restart != RestartPolicy::Never && policy == Some(RestartPolicyNameEnum::NO);
     let last_exit = ended_at.and_then(|at| {
         let state = state?;

@@ -21,6 +21,7 @@ use crate::subnets::Ipv4Network;
 pub(crate) struct Member {
     pub(crate) service: String,
     pub(crate) ports: Vec<Port>,
+    /// Whether it may open no connection out of its lease.
     pub(crate) is_sealed: bool,
 }
 

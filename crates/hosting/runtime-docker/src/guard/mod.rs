@@ -47,6 +47,8 @@ pub(crate) struct Guard {
     memory: MemoryFolder,
     egress: Egress,
     dns: Vec<Ipv4Addr>,
+    /// Set once this process has installed the shared rules. An empty cell replaces it when rules turn out to be
+    /// missing.
     ready: Mutex<Arc<OnceCell<()>>>,
     /// Set once the engine's firewall backend was found to be supported.
     engine_checked: OnceCell<()>,
@@ -170,8 +172,8 @@ impl Guard {
         Ok(())
     }
 
-    /// Restores the rules if another daemon on this machine has removed them since this process set them. A lease's
-    /// bridge has to exist, which keeps others from removing them from now on.
+    /// Restores the rules if another daemon on this machine has removed them since this process set them. Call this
+    /// once a lease's bridge exists: no daemon removes the shared rules while it sees such a bridge.
     pub(crate) async fn confirm(&self) -> Result<(), RuntimeError> {
         if !self.is_ours() || shared_rules::are_called().await? {
             return Ok(());

@@ -16,7 +16,7 @@ async fn has(chain: &str, rule: &str) -> Result<bool, RuntimeError> {
     has_rule(chain, &rule).await
 }
 
-/// Whether the chain has its rules, and is called.
+/// Whether the chain has its rules, and is called. The rules are written together, so one of them stands for all.
 async fn are_dropped() -> Result<bool, RuntimeError> {
     Ok(has(CHAIN, "-d 10.0.0.0/8 -j DROP").await? && has("FORWARD", JUMP).await?)
 }

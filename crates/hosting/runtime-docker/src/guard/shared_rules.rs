@@ -65,6 +65,7 @@ pub(super) async fn first_missing(dns: &[Ipv4Addr]) -> Result<Option<String>, Ru
         ("INPUT", vec!["-i", BRIDGE_PATTERN, "-j", HOST_CHAIN]),
     ] {
         let mut exists = has_rule(chain, &rule).await?;
+        // The engine deletes this jump for a moment whenever it creates a network, so it is looked for a second time.
         if !exists && chain == "FORWARD" {
             tokio::time::sleep(REWRITE_TIME).await;
             exists = has_rule(chain, &rule).await?;
@@ -97,6 +98,9 @@ pub(super) async fn install(dns: &[Ipv4Addr]) -> Result<(), RuntimeError> {
         std::fs::write(BRIDGE_SYSCTL, "1")
             .map_err(|error| disk_error("write", Path::new(BRIDGE_SYSCTL), &error))?;
     }
+
+    // A chain is written only if its last rule is missing, since writing it again would drop the leases' jumps and the
+    // rules for name servers. 240.0.0.0/4 is the last of the private networks.
     let mut rules = "*filter\n".to_owned();
     if !has_rule(HOST_CHAIN, &["-j", "DROP"]).await? {
         rules += &format!(
@@ -120,6 +124,8 @@ pub(super) async fn install(dns: &[Ipv4Addr]) -> Result<(), RuntimeError> {
         }
     }
     private_networks::install(&forwarded_dns_rules(dns)).await?;
+
+    // The jumps come last, so that packets only meet complete chains.
     for (from, rule) in [
         (USER_CHAIN, &["-i", BRIDGE_PATTERN, "-j", EGRESS_CHAIN][..]),
         ("INPUT", &["-i", BRIDGE_PATTERN, "-j", HOST_CHAIN]),
@@ -132,6 +138,7 @@ pub(super) async fn install(dns: &[Ipv4Addr]) -> Result<(), RuntimeError> {
     Ok(())
 }
 
+/// Whether this machine has the bridge of a lease, of any daemon.
 fn has_leases() -> bool {
     let mut interfaces = std::fs::read_dir("/sys/class/net").into_iter().flatten().flatten();
     let is_lease = |name: &str| name.starts_with(BRIDGE_PATTERN.trim_end_matches('+'));
@@ -154,6 +161,6 @@ pub(super) async fn uninstall(dns: &[Ipv4Addr]) -> Result<(), RuntimeError> {
         remove_chain(chain).await?;
     }
     private_networks::uninstall().await?;
-    // One may have started meanwhile.
+    // Another daemon may have started a lease meanwhile, which needs the rules.
     if has_leases() { install(dns).await } else { Ok(()) }
 }

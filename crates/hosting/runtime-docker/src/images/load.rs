@@ -1,4 +1,7 @@
 //! Finds or loads an uploaded image, within the same room as images from registries.
+//!
+//! A tenant uploads an image as blobs, which belong to its wallet (its escrow account). The engine loads them under a
+//! tag that stands for that wallet and that content.
 
 use std::time::Instant;
 
@@ -10,7 +13,8 @@ use crate::oversized_images::{Content, Oversize};
 use crate::uploaded::Upload;
 
 impl Images {
-    /// The pinned image if it still exists, and otherwise the wallet's own. The pull policy does not matter.
+    /// The image with the id `pinned`, which the service's containers have, or else the wallet's upload. The upload is
+    /// loaded if the engine lacks that image. The pull policy does not matter.
     pub(super) async fn get_uploaded(
         &self,
         lease: LeaseId,

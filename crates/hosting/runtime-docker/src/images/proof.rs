@@ -1,5 +1,9 @@
-//! Has a tenant's registry send the layers that the engine may have from another tenant's login. The module
-//! `layer_claims` decides which these are.
+//! Keeps a tenant from using another tenant's private layers. The engine does not fetch a layer that it has, so a
+//! tenant's own registry could get one just by listing its digest.
+//!
+//! Therefore a wallet (a tenant's escrow account) that pulls with a login *claims* the image's layers. Anybody else has
+//! to *show* a claimed layer: their registry sends the bytes, which are hashed here. The module `layer_claims` keeps
+//! the records.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -17,7 +21,8 @@ use crate::engine::to_runtime_error;
 use crate::layer_claims::{Demand, Reader};
 
 impl Images {
-    /// Claims the layers of an image with a login. The engine shares each of them as soon as it arrives.
+    /// Claims the layers of an image that has a login. This happens before the pull, since the engine shares each layer
+    /// with other pulls as soon as it arrives.
     pub(super) async fn claim_before_pull(&self, service: &Service) -> Result<(), RuntimeError> {
         if let Err(error) = self.prune_claims().await {
             tracing::debug!(%error, "the claims of layers were not pruned");
@@ -37,6 +42,8 @@ impl Images {
         if let Reader::Wallet(wallet) = reader {
             image.layers.iter().try_for_each(|layer| self.claims.claim(*layer, wallet, None))?;
         }
+
+        // Finds the layers that others have claimed and that this tenant has yet to show.
         let mut demands = Vec::new();
         for layer in with_configuration(&image.layers, &image.id) {
             demands.extend(self.claims.demand(layer, reader)?);
@@ -47,9 +54,11 @@ impl Images {
             }
             return Ok(());
         }
+
+        // Has the tenant's registry send them.
         let (max_bytes, _) = self.space.limit().await?;
         let named = Source::of(service);
-        // The tag may have moved since the engine has pulled it.
+        // The image is first asked for by its digest, since the tag may have moved after the engine's pull.
         let name = service.image.split('@').next().unwrap_or_default();
         let pinned = Source { image: format!("{name}@{}", image.digest), ..named.clone() };
         let shown = match self.show(&pinned, &demands, max_bytes).await {
@@ -64,9 +73,11 @@ impl Images {
         demands.iter().try_for_each(|demand| self.claims.note_shown(demand.layer, reader))
     }
 
-    /// Keeps later claims from making a public image depend on its registry again.
+    /// Records the layers of a public image as shown for everybody. Otherwise a later claim on one of them would make
+    /// all tenants download it again, and the image would fail while its registry is down.
     fn note_public(&self, image: &Image) {
-        // These are equal in containerd's store, which can hold an image without having verified its layers.
+        // Id and digest are equal in containerd's image store. That store can hold an image without having verified its
+        // layers, so there the image does not show them.
         if image.id == image.digest {
             return;
         }
@@ -77,6 +88,7 @@ impl Images {
         }
     }
 
+    /// Downloads each demanded layer from `source`, and checks its digest.
     async fn show(&self, source: &Source, demands: &[Demand], max_bytes: u64) -> Result<(), String> {
         let remote = self.registries.remote_image(source);
         let parts = remote.parts().await?;
@@ -111,6 +123,7 @@ impl Images {
     }
 }
 
+/// The service's wallet if it pulls with a login, and otherwise the public.
 fn reader_of(service: &Service) -> Reader {
     service.wallet.filter(|_| service.credentials.is_some()).map_or(Reader::Public, Reader::Wallet)
 }

@@ -78,6 +78,8 @@ impl Leases {
         workload: &Workload,
         existing: &[Container],
     ) -> Result<Vec<Image>, RuntimeError> {
+        // A service keeps the image of its newest container. The pull policy `always` overrides that only for a new
+        // manifest.
         let known = self.applied(workload.lease);
         try_join_all(workload.services.iter().map(|service| {
             let same = |c: &&Container| c.service == service.name && c.image == service.image;
@@ -140,6 +142,8 @@ impl Leases {
             self.guard.allow(lease, members, false).await?;
             return Ok(Some(Vec::new()));
         }
+
+        // The network is new. The containers of services that have none yet are created while it is being made.
         let mut addresses = FreeAddresses::new(plan, existing);
         let mut first = Vec::new();
         for rollout in rollouts.iter().filter(|rollout| rollout.is_first()) {

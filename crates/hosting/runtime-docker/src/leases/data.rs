@@ -39,7 +39,9 @@ impl Leases {
         Ok(())
     }
 
-    /// See [`iono_runtime::Runtime::accept_loss`]. The records go last, so that a crash leaves the volumes missing.
+    /// Gives up the volumes that are missing, and returns their leases. Their containers and stored manifests are
+    /// removed, so that none starts empty before its tenant sends the manifest again. The volumes' records go last, so
+    /// that after a crash the volumes still count as missing. See [`iono_runtime::Runtime::accept_loss`].
     pub(crate) async fn accept_loss(&self) -> Result<Vec<LeaseId>, RuntimeError> {
         let missing = self.volumes.missing(None).await?;
         self.volumes.folder.mark()?;
@@ -58,7 +60,8 @@ impl Leases {
         Ok(leases)
     }
 
-    /// See [`iono_runtime::Runtime::detach`].
+    /// Stops a lease's containers and unmounts its volumes, so that they can be copied. The next apply starts the
+    /// containers again. See [`iono_runtime::Runtime::detach`].
     pub(crate) async fn detach(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         let _lock = self.lease_locks.lock(lease).await;
         let containers = self.engine.containers(Some(lease)).await?;
@@ -68,7 +71,8 @@ impl Leases {
     }
 
     async fn interrupt(&self, container: &Container) -> Result<(), RuntimeError> {
-        // If such a container were only stopped, its exit would count as the end of its work.
+        // A container that is meant to run to an end is removed, and the next apply creates it anew. If it were only
+        // stopped, its exit would count as the end of its work.
         if container.restart != RestartPolicy::Always && !self.has_ended(container).await? {
             return self.remove_for_renewal(container).await;
         }

@@ -1,7 +1,8 @@
 //! How a container gets its GPUs (SP-31): AMD's as device files, NVIDIA's by CDI or from that vendor's hook.
 //!
-//! The hook allows devices behind the engine's back, and systemd forbids them again at its next `daemon-reload`. So
-//! without CDI their device files are named too, as NVIDIA's guide to troubleshooting advises.
+//! CDI is the Container Device Interface, by which the engine itself adds a card. The hook allows devices without the
+//! engine's knowledge, and systemd forbids them again at its next `daemon-reload`. So without CDI their device files
+//! are named too, as NVIDIA's guide to troubleshooting advises.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -69,7 +70,8 @@ impl GpuAccess {
         self.request.as_ref().is_some_and(|request| has_driver(request, HOOK_DRIVER))
     }
 
-    /// Whether a container with these settings still gets its own cards, and no others.
+    /// Whether an existing container, which was created with `settings`, still gets these cards and no others. It does
+    /// not if it has a device file that is not theirs, or if it uses CDI and they now need the hook.
     pub(super) fn covers(&self, settings: &HostConfig) -> bool {
         let used_cdi =
             settings.device_requests.iter().flatten().any(|request| has_driver(request, CDI_DRIVER));

@@ -1,5 +1,6 @@
-//! Reads and writes volumes without their replicas. The engine copies files only of containers, so each replica gets
-//! one of an empty image, which is never started.
+//! Reads and writes volumes while their replicas have no containers: after a lease's end, or to restore a snapshot
+//! before its start. The engine copies only the files of containers. So a replica's volumes are mounted into a
+//! container of an empty image, called a *reader*, which is never started.
 
 use bollard::models::{ContainerCreateBody, HostConfig, Mount};
 use iono_primitives::LeaseId;
@@ -25,7 +26,7 @@ impl Leases {
     ) -> Result<ByteStream, RuntimeError> {
         let name = self.engine.names.kept_volumes_container(lease, &service.name, replica);
         let lock = self.lease_locks.lock(lease).await;
-        // Each time: after a reboot they are not mounted.
+        // The volumes are mounted at each call, since a reboot unmounts them.
         let mounts = self.volumes.mount_kept(lease, service, replica).await?;
         if !self.has_reader(&name, &mounts).await? {
             self.create_idle_container(lease, &name, mounts).await?;
@@ -39,7 +40,8 @@ impl Leases {
         })
     }
 
-    /// See [`iono_runtime::Runtime::write_volume`].
+    /// Makes a persistent volume anew, with the content of its `part` of a snapshot. See
+    /// [`iono_runtime::Runtime::write_volume`].
     pub(crate) async fn write_volume(
         &self,
         volume: &PersistentVolume,

@@ -52,7 +52,8 @@ impl Leases {
 struct ProbedRun {
     /// Start of the container's current run, in milliseconds since 1970.
     started_at: Option<u64>,
-    /// Whether it was ready once, or has had its time for that.
+    /// Whether the run has been ready once, or its time to become ready is over. Only then does the liveness probe
+    /// begin.
     has_loaded: bool,
     failures_in_a_row: u32,
 }

@@ -1,6 +1,7 @@
 //! Creates, updates, observes and removes leases with the runtime's other parts.
 //!
-//! Each operation needs the one below it: `apply` (a lease), `rollout` (a service), `replica` (a container).
+//! `apply` brings a whole lease to its desired state. For each service it calls `rollout`, which calls `replica` for
+//! each container.
 
 mod apply;
 mod check_workload;

@@ -24,7 +24,7 @@ impl Leases {
         Ok(kept)
     }
 
-    /// Whether the container was outdated, and is removed.
+    /// Removes the container if its mounts or the device files of its cards are outdated, and returns whether it did.
     pub(super) async fn remove_if_outdated(
         &self,
         container: &Container,
@@ -32,7 +32,8 @@ impl Leases {
     ) -> Result<bool, RuntimeError> {
         let mounts = self.volumes.outdated_mounts(container).await?;
         let why = if !mounts.is_empty() {
-            // A running container may be the last thing that has the data of a missing folder.
+            // If the data folder is missing, a running container may be the last thing that has its data. So this fails
+            // before the container is removed.
             self.volumes.folder.verify().await?;
             "the provider has moved or restored its volumes"
         } else if self.has_outdated_cards(container, workload).await? {

@@ -93,8 +93,9 @@ pub(super) async fn request(container: &Container, probe: &HttpProbe, limit: Dur
     }
 }
 
-/// Whether a running container is ready. After its start timeout one port that accepts is enough: a manifest may
-/// expose a port that the service opens later or never. With a request only its port counts.
+/// Whether a running container is ready. If the manifest has a readiness request, only that request and its port count.
+/// Otherwise all TCP ports have to accept connections. After the start timeout one of them is enough, since a manifest
+/// may expose a port that the service opens later or never.
 pub(super) async fn is_ready(
     container: &Container,
     started_at: Option<u64>,
@@ -167,6 +168,8 @@ pub(super) async fn wait_ready(
         if lease_locks.is_removing(container.lease) {
             return Err(not_ready("the lease is being removed".to_owned()));
         }
+
+        // An exit can end the wait: with success if the container has completed its work, or else as a failure.
         let history = events.histories.get(&container.id).unwrap_or_default();
         if let Some(exit) = history.last_exit {
             let is_final = container.restart == RestartPolicy::Never

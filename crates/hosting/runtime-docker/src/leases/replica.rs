@@ -18,7 +18,8 @@ use crate::images::Image;
 use crate::sandbox::is_gvisor;
 use crate::subnets::Ipv4Network;
 
-/// Seconds until a process without `stop_grace` is killed: a database has data to save, a drained web server has not.
+/// Seconds that a process without `stop_grace` has to stop before it is killed. One that writes to a persistent volume,
+/// such as a database, gets the longer time to save its data. A drained web server needs only the shorter one.
 const STOP_TIMEOUT_WITH_DATA: i32 = 30;
 const STOP_TIMEOUT: i32 = 2;
 
@@ -166,10 +167,12 @@ impl Leases {
                 || last_reason == Some(ExitReason::CannotStart))
     }
 
-    /// Notes of a lease's stopped containers that an apply has failed to start them.
+    /// Marks a lease's stopped containers as hindered after a failed apply, so that their last exit is not taken for
+    /// the end of their work.
     pub(super) async fn note_not_started(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         for container in self.engine.containers(Some(lease)).await? {
-            // The engine restarts the others only after a failure, so their last exit never looks like a success.
+            // Only containers with the policy `always` need the mark. Others are started again only after a failure, so
+            // their last exit never looks like a success.
             let should_run = container.state == State::EXITED && container.restart == RestartPolicy::Always;
             if should_run && !self.has_ended(&container).await? {
                 self.events.histories.record_hindrance(&container.id);
@@ -203,6 +206,8 @@ impl Leases {
         Ok(())
     }
 
+    /// Turns the engine's refusal to start a container into [`RuntimeError::CannotStart`], and records that the
+    /// container should be running.
     pub(super) fn start_error(&self, container: &Container, error: RuntimeError) -> RuntimeError {
         match error {
             // The message quotes the tenant's command, so even its words about a full disk prove nothing.

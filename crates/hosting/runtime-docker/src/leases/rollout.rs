@@ -61,7 +61,8 @@ async fn ready_containers(old: &[Container], events: &Events) -> Vec<Container> 
 }
 
 impl Leases {
-    /// Updates one service. Without an older version all replicas start at once, otherwise one after the other.
+    /// Updates one service. Without an older version all replicas start at once. Otherwise they are replaced one after
+    /// the other, unless both versions would write to one volume: then all old replicas stop before the new ones start.
     pub(super) async fn roll_out(
         &self,
         rollout: &Rollout<'_>,
@@ -113,7 +114,8 @@ impl Leases {
     ) -> Result<(), RuntimeError> {
         let mut serving = ready_containers(&rollout.old, &self.events).await;
         if !serving.is_empty() {
-            // After a restart of this process the router does not know them, and a new replica may load for long.
+            // The old replicas are routed first. After a restart of this process the router does not know them, and a
+            // new replica may take long to become ready.
             rollout.route(endpoints, &ips(&serving)).await;
         }
         let (mut ready, mut removed): (Vec<IpAddr>, _) = (Vec::new(), HashSet::new());

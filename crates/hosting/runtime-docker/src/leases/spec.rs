@@ -17,7 +17,8 @@ use crate::config::DockerConfig;
 use crate::engine::labels::{Container, Names};
 use crate::images::Image;
 
-/// Weights of a service in the background; others have 1,024 and 500.
+/// Weights for processor time and disk bandwidth of a service in the background, which yields to other containers. The
+/// others have 1,024 and 500.
 const BACKGROUND_CPU_SHARES: i64 = 64;
 const BACKGROUND_DISK_WEIGHT: u16 = 10;
 
@@ -57,7 +58,8 @@ impl Specs {
         }
     }
 
-    /// The runtime of a service's containers. The provider's own programs measure the machine, not a sandbox.
+    /// The sandbox of a service's containers, such as gVisor. Services in the background get none: they are the
+    /// provider's own programs, which have to measure the machine and not a sandbox.
     pub(super) fn sandbox(&self, service: &Service) -> Option<&String> {
         self.sandbox.as_ref().filter(|_| !service.background)
     }
@@ -153,7 +155,9 @@ impl Specs {
             ("max-file".to_owned(), "2".to_owned()),
         ]);
         let open_files = open_files::limit(limits.memory_mib, open_files::engine_limit(&self.socket));
-        // The engine answers the names within a lease itself, and would pass others on from the host.
+        // A sealed service must reach nothing outside its lease, not even by DNS. The engine answers the names within a
+        // lease itself, and would pass other queries on from the host. So a sealed service gets loopback as its name
+        // server.
         let servers = if own.sealed { &[IpAddr::from([127, 0, 0, 1])][..] } else { &self.dns };
         let dns: Vec<String> = servers.iter().map(ToString::to_string).collect();
         HostConfig {
@@ -182,8 +186,9 @@ impl Specs {
     }
 }
 
-/// The cgroup counts gVisor's own threads, about eight for each process inside, and gVisor crashes when it cannot start
-/// one. So gVisor gets the limit, and the cgroup room for those threads.
+/// Moves the limit on processes from the cgroup into gVisor. The cgroup counts gVisor's own threads, about eight for
+/// each process inside, and gVisor crashes when it cannot start one. So gVisor enforces the limit as `nproc`, and the
+/// cgroup gets ten times as much for those threads.
 pub(super) fn limit_processes_in_gvisor(config: &mut HostConfig) {
     let limit = config.pids_limit;
     config.pids_limit = limit.map(|limit| 10 * limit + 256);
@@ -191,7 +196,9 @@ pub(super) fn limit_processes_in_gvisor(config: &mut HostConfig) {
     config.ulimits.get_or_insert_default().push(processes);
 }
 
-/// A service's environment variables. For NVIDIA's hook, the engine names the container's cards by itself.
+/// A service's environment variables. A tenant must not set [`VISIBLE_GPUS`], which could give it cards that it has not
+/// rented. With NVIDIA's hook the engine sets that variable itself. Otherwise it is `void`, which overrides an image's
+/// `all`.
 fn env(own: &Service, of_image: &[String], uses_hook: bool) -> Vec<String> {
     let variables = own.env.iter().filter(|(name, _)| *name != VISIBLE_GPUS);
     let none = (!uses_hook).then(|| format!("{VISIBLE_GPUS}=void"));
