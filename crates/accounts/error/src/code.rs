@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use alloy::sol_types::SolError;
+use alloy_sol_types::SolError;
 
 use crate::error::{Error, ErrorKind};
 

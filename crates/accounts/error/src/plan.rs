@@ -1,6 +1,6 @@
 //! The transactions that a dry run lists instead of sending them.
 
-use alloy::primitives::{Address, Bytes};
+use alloy_primitives::{Address, Bytes};
 use serde::Serialize;
 
 /// What a dry run would have sent.

@@ -13,7 +13,7 @@ mod sqlite;
 use std::path::Path;
 use std::sync::Arc;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use async_trait::async_trait;
 
 pub use error::StoreError;

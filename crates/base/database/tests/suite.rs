@@ -5,7 +5,7 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use alloy::primitives::{Address, B256, Bytes, Log};
+use alloy_primitives::{Address, B256, Bytes, Log};
 use iono_database::{
     Batch, BlockRef, Change, Intent, IntentState, LogQuery, SharedStore, StoreError, StoredLog, connect,
 };

@@ -74,7 +74,7 @@ impl Upload {
     /// The file's folder, its name, and the name of the partial file.
     fn names(&self) -> (&str, &str, String) {
         let (folder, name) = self.path.rsplit_once('/').unwrap_or_default();
-        let hash = |text: &str| alloy::hex::encode(&Sha256::digest(text)[..12]);
+        let hash = |text: &str| alloy_primitives::hex::encode(&Sha256::digest(text)[..12]);
         let part = format!(".iono-{}-{}.part", hash(name), hash(&format!("{} {}", self.size, self.id)));
         (if folder.is_empty() { "/" } else { folder }, name, part)
     }

@@ -1,7 +1,7 @@
 //! Encrypts manifests, which contain secrets, before the engine stores them: ChaCha20-Poly1305 (RFC 8439) under
 //! the provider's key. The ciphertext is bound to chain, registry and lease, so that manifests cannot be swapped.
 
-use alloy::primitives::keccak256;
+use alloy_primitives::keccak256;
 use chacha20poly1305::aead::{Aead, Generate as _, KeyInit, Payload};
 use chacha20poly1305::{ChaCha20Poly1305, Key, Nonce};
 use iono_primitives::LeaseId;
@@ -123,7 +123,7 @@ impl Vault {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use alloy::primitives::Address;
+    use alloy_primitives::Address;
     use iono_primitives::ProviderId;
 
     fn owner(chain_id: u64) -> Owner {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use iono_manifest::{
     ComposeBehaviour, Credentials, HttpProbe, Live, PullPolicy, Ready, Secret, SecretFile, User, VolumeKind,
 };

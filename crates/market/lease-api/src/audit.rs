@@ -3,7 +3,7 @@
 
 use std::net::SocketAddr;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use async_trait::async_trait;
 use iono_identity::{Need, Pin};
 use iono_primitives::{LeaseId, WalletId};

@@ -1,7 +1,7 @@
 //! What a provider does when Slark operators challenge it (SP-30, SP-40). The routes are public: operators prove
 //! by their secrets who they are, so an implementation checks these.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use async_trait::async_trait;
 
 use crate::{

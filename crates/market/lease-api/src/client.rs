@@ -17,7 +17,7 @@ mod stream;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use axum::body::Body;
 use bytes::Bytes;
 use futures::StreamExt as _;
@@ -134,7 +134,7 @@ impl Client {
     /// For a Slark operator, with its BLS signature of `iono_challenge::Domain::seat_digest`.
     #[must_use]
     pub fn with_seat(self, signature: &[u8]) -> Self {
-        Self { seat: Some(format!("Bearer {}", alloy::hex::encode_prefixed(signature))), ..self }
+        Self { seat: Some(format!("Bearer {}", alloy_primitives::hex::encode_prefixed(signature))), ..self }
     }
 
     fn backoff(&self) -> Backoff {

@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use async_trait::async_trait;
 use bytes::Bytes;
 

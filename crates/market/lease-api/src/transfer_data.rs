@@ -1,7 +1,7 @@
 //! The data of downloads by which operators measure a provider's network. Both sides make it from a nonce; it can
 //! neither be compressed nor known before.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bytes::Bytes;
 use chacha20::ChaCha20;
 use chacha20::cipher::{KeyIvInit as _, StreamCipher as _};

@@ -3,7 +3,7 @@
 //! The encoding is RFC 8785 (JCS) for a document without fractions: UTF-8 JSON, keys of every object sorted by
 //! their bytes, no whitespace, integers in decimal, strings escaped only where JSON requires it.
 
-use alloy::primitives::{B256, Keccak256};
+use alloy_primitives::{B256, Keccak256};
 use serde_json::Value;
 
 use crate::{LeaseManifest, MAX_MANIFEST_BYTES, validate};

@@ -4,7 +4,7 @@
 //! for the Akash network are millionths of a token per block and replica, with six seconds for a block: `amount ÷ 10^6
 //! ÷ 6` tokens per second. Both are rounded up, so that the result is never below the price in the file.
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_primitives::Rate;
 use serde::{Deserialize, Serialize};
 

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use alloy::hex;
+use alloy_primitives::hex;
 use serde::{Deserialize, Serialize};
 
 /// The beginning of the name of every uploaded image. RFC 2606 reserves `.invalid`, so a provider that takes this for a

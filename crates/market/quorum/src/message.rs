@@ -1,14 +1,14 @@
 //! Results and the root that operators sign; must match `contracts/src/matching/MatchMessage.sol`.
 
-use alloy::primitives::{Address, B256, U256, keccak256};
-use alloy::sol_types::{SolStruct as _, SolValue as _, eip712_domain};
+use alloy_primitives::{Address, B256, U256, keccak256};
+use alloy_sol_types::{SolStruct as _, SolValue as _, eip712_domain};
 use iono_bindings::OrderWords;
 use iono_matching::{Bid, ScoringTerms, Weights, select};
 use iono_primitives::{OrderId, OrderState, Rate, Region};
 
 #[allow(missing_docs, unreachable_pub)]
 mod typed {
-    alloy::sol! {
+    alloy_sol_types::sol! {
         struct MatchRoot { uint256 closeBlock; uint256 setEra; bytes32 root; }
         struct Match { bytes32 order; bytes32 closeHash; bytes32 seed; uint256 bid; uint256 policy; uint256 setEra; }
     }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_bindings::Quorum;
 use iono_bls::{Share, Signature, check_shares};
 

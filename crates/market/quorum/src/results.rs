@@ -1,7 +1,7 @@
 //! The results of all orders that share a closing block and a set: signing them, submitting them in batches, and
 //! finding a wrong result in another operator's share.
 
-use alloy::primitives::{B256, U256};
+use alloy_primitives::{B256, U256};
 use iono_bindings::{IMatchTaskManager, Match, Quorum};
 use iono_bls::SecretKey;
 use iono_matching::{Bid, Weights};
@@ -143,7 +143,7 @@ impl Results {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::Address;
+    use alloy_primitives::Address;
     use iono_bindings::{BidWord, OrderWords};
     use iono_matching::ticket;
 

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::{Log, U256};
-use alloy::sol_types::SolEventInterface as _;
+use alloy_primitives::{Log, U256};
+use alloy_sol_types::SolEventInterface as _;
 use iono_bindings::IOperatorRegistry::IOperatorRegistryEvents as Event;
 use iono_bls::PublicKey;
 use serde::{Deserialize, Serialize};
@@ -137,7 +137,7 @@ fn to_u32(value: U256) -> u32 {
 
 /// Stores a key in its encoding of EIP-2537.
 mod key_bytes {
-    use alloy::primitives::Bytes;
+    use alloy_primitives::Bytes;
     use iono_bls::PublicKey;
     use serde::de::Error as _;
     use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
@@ -153,8 +153,8 @@ mod key_bytes {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::{Address, Bytes};
-    use alloy::sol_types::SolEvent;
+    use alloy_primitives::{Address, Bytes};
+    use alloy_sol_types::SolEvent;
     use iono_bindings::IOperatorRegistry as I;
     use iono_bls::SecretKey;
 

@@ -1,7 +1,7 @@
 //! Which operator aggregates the shares of a closing block: a sequence that every operator computes from the
 //! block's hash. After a few blocks the next operator takes over, so that none can withhold results for long.
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 
 use crate::OperatorSet;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use alloy::primitives::{B256, Bytes, keccak256};
+use alloy_primitives::{B256, Bytes, keccak256};
 use iono_bindings::Quorum;
 use iono_bls::{BlsError, PublicKey, Signature};
 

@@ -1,7 +1,7 @@
 //! The JSON form of a signature share. Its signature authenticates it, so it may be received from anyone.
 
-use alloy::primitives::aliases::U40;
-use alloy::primitives::{B256, Bytes, U256};
+use alloy_primitives::aliases::U40;
+use alloy_primitives::{B256, Bytes, U256};
 use iono_bls::{BlsError, Signature};
 use iono_primitives::OrderId;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 //! The last node of a level with an odd number of nodes moves up unchanged. A leaf is the hash of more than 64 bytes and
 //! an inner node of 64, so that neither can be mistaken for the other.
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 
 /// A Merkle tree as the list of its levels, the leaves first.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,7 +7,7 @@
 //! The provider could also bring back an earlier text with its hash. So each text has an id, and lists the ids of those
 //! that it was made from. A machine takes only a text that was made from the last one that it has seen.
 
-use alloy::primitives::{Address, B256, Keccak256};
+use alloy_primitives::{Address, B256, Keccak256};
 use iono_client::PrivateKeySigner;
 use serde::Deserialize;
 use serde_json::json;

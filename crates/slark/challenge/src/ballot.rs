@@ -4,7 +4,7 @@
 //! provider has to answer *heartbeats*, which show that it is online. One that is *challenged* also has to prove its
 //! hardware.
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_bls::{PublicKey, SecretKey, Signature};
 use iono_primitives::ProviderId;
 use serde::{Deserialize, Serialize};
@@ -143,7 +143,7 @@ impl Ballot {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::Address;
+    use alloy_primitives::Address;
 
     use super::*;
     use crate::fixture::{Fixture, bls_key};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 use iono_quorum::{Member, OperatorSet};
 use serde::{Deserialize, Serialize};
 
@@ -61,7 +61,7 @@ impl Network {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::{Address, U256};
+    use alloy_primitives::{Address, U256};
     use iono_bindings::ISlarkRegistry;
 
     use crate::fixture::{Fixture, bls_key};

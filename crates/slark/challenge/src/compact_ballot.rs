@@ -7,7 +7,7 @@
 //! | each entry | provider 4, vote 1, missing resources 1 if it failed, three measurements 2 each, kind of receipt 1 |
 //! | its receipt | nonce 32 and content 32 unless it is for the operator's heartbeat, signature 65 |
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_primitives::ProviderId;
 
 use crate::{Ballot, BallotEntry, MAX_BALLOT_ENTRIES, Receipt, Vote, heartbeat_nonce};

@@ -1,6 +1,6 @@
 //! Random numbers that everybody derives from a seed.
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 
 /// Numbers from each hash: enough for a provider that is not challenged.
 const NUMBERS: usize = 6;

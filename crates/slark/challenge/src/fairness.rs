@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::IChallengeRules::ChallengeRequested;
 use iono_bindings::IProviderRegistry::RecordChanged;
 use iono_bindings::profile_flags::SUSPENDED;

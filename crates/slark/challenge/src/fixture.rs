@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use alloy::primitives::{Address, B256, Bytes, Log, U256};
 use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::SolEvent;
+use alloy_primitives::{Address, B256, Bytes, Log, U256};
+use alloy_sol_types::SolEvent;
 use iono_bindings::{
     AddressBook, IChallengeManager, IChallengeRules, IProviderRegistry, ISlarkRegistry, ProfileWord,
     ProviderRecord, profile_flags,
@@ -283,8 +283,8 @@ pub(crate) fn record(provider: u32, capacity: Resources) -> ProviderRecord {
     ProviderRecord {
         hotKey: hot_key(provider).address(),
         region: 0,
-        attributes: alloy::primitives::aliases::U24::ZERO,
-        tokens: alloy::primitives::aliases::U48::ONE,
+        attributes: alloy_primitives::aliases::U24::ZERO,
+        tokens: alloy_primitives::aliases::U48::ONE,
         offersOwn: true,
         offersFizz: false,
         capacity: capacity.packed(),

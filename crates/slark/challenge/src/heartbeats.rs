@@ -1,6 +1,6 @@
 //! When operators ask whether a provider is online (SP-40).
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_primitives::ProviderId;
 
 use crate::Slots;

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use serde::{Deserialize, Serialize};
 
 use crate::draw::Draw;

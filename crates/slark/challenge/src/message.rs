@@ -1,14 +1,14 @@
 //! What operators and providers sign; must match `contracts/src/interfaces/IChallengeManager.sol`.
 
-use alloy::primitives::{Address, B256, Bytes, U256};
-use alloy::sol_types::{Eip712Domain, SolStruct, eip712_domain};
+use alloy_primitives::{Address, B256, Bytes, U256};
+use alloy_sol_types::{Eip712Domain, SolStruct, eip712_domain};
 use iono_primitives::ProviderId;
 
 use crate::{Ballot, BallotEntry, Vote};
 
 #[allow(missing_docs, unreachable_pub)]
 mod typed {
-    alloy::sol! {
+    alloy_sol_types::sol! {
         struct SlotReport { uint256 slot; bytes32 seed; bytes results; bytes votes; }
         struct Answer { uint256 slot; uint256 provider; uint256 operator; bytes32 nonce; bytes32 content; }
         struct Seat { uint256 slot; uint256 provider; uint256 operator; }

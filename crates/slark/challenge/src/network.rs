@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::{B256, Log, U256};
-use alloy::sol_types::SolEventInterface as _;
+use alloy_primitives::{B256, Log, U256};
+use alloy_sol_types::SolEventInterface as _;
 use iono_bindings::IChallengeManager::IChallengeManagerEvents as ManagerEvent;
 use iono_bindings::IChallengeRules::IChallengeRulesEvents as RulesEvent;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents as ProviderEvent;
@@ -250,7 +250,7 @@ fn to_id(provider: U256) -> ProviderId {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::Address;
+    use alloy_primitives::Address;
     use iono_bindings::{IProviderRegistry, ISlarkRegistry, profile_flags};
     use iono_primitives::Resources;
 

@@ -2,7 +2,7 @@
 //! one machine, such as a node of a cluster or a gateway's light node. The provider chooses the parts before it knows
 //! the operators' nonces, and all parts work at the same time.
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 use iono_puzzle::{EXTENT_MIB, Puzzle, ROUNDS_VERSION, Size, resource};
 
 /// MiB of memory that a tenth of a core can fill before the operators ask.

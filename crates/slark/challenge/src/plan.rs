@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_primitives::ProviderId;
 use iono_puzzle::Pace;
 use serde::{Deserialize, Serialize};
@@ -252,7 +252,7 @@ mod tests {
 
     #[test]
     fn small_leases_leave_a_task_unless_an_earlier_program_takes_part() {
-        use alloy::primitives::U256;
+        use alloy_primitives::U256;
         use iono_bindings::{IProviderRegistry::VersionAnnounced, ISlarkRegistry::OperatorSeen};
 
         let mut fixture = Fixture::new(&[[1; 6]; 2], 0);

@@ -87,7 +87,7 @@ impl Presence {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::U256;
+    use alloy_primitives::U256;
     use iono_bindings::ISlarkRegistry::{OperatorExcluded, OperatorSeen};
 
     use crate::fixture::Fixture;

@@ -1,6 +1,6 @@
 //! A provider as the contracts describe it.
 
-use alloy::primitives::{Address, B256, U256};
+use alloy_primitives::{Address, B256, U256};
 use iono_bindings::{ProfileWord, ProviderRecord, profile_flags};
 use iono_primitives::{Resources, SIXTIETHS};
 use iono_puzzle::Size;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use alloy::primitives::{B256, Bytes, keccak256};
+use alloy_primitives::{B256, Bytes, keccak256};
 use iono_bls::{PublicKey, SecretKey, Signature};
 
 use crate::Domain;
@@ -88,7 +88,7 @@ impl fmt::Display for RequestSignature {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::Address;
+    use alloy_primitives::Address;
 
     use super::*;
 

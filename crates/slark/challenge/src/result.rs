@@ -159,12 +159,12 @@ mod tests {
         };
         let asked = u32::from_str_radix("0000001000001000000111011010", 2).unwrap();
         let text = format!("01020304{:x}{:x}{:02x}{:02x}{asked:07x}abc11223344", 3, 10, 61, 31);
-        assert_eq!(alloy::hex::encode(result.pack()), text);
+        assert_eq!(alloy_primitives::hex::encode(result.pack()), text);
         // A slow answer must not change the other fields.
         let slow = ProviderResult { response_ms: 60_000, ..result };
         let read = ProviderResult::unpack(&slow.pack());
         assert_eq!(read, Some(ProviderResult { response_ms: 4_095, ..result }));
         let votes = OperatorVotes { operator: 7, seats: 258, agreeing: 3 };
-        assert_eq!(alloy::hex::encode(votes.pack()), "0000000701020003");
+        assert_eq!(alloy_primitives::hex::encode(votes.pack()), "0000000701020003");
     }
 }

@@ -59,7 +59,7 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::U256;
+    use alloy_primitives::U256;
     use iono_bindings::IChallengeRules::SpeedRequired;
     use iono_bindings::ISlarkRegistry::OperatorSeen;
     use iono_primitives::ProviderId;

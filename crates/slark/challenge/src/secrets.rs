@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use alloy::primitives::{B256, U256, keccak256};
+use alloy_primitives::{B256, U256, keccak256};
 use iono_primitives::ProviderId;
 use iono_puzzle::QUESTIONS;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::{B256, U256};
+use alloy_primitives::{B256, U256};
 use iono_primitives::ProviderId;
 
 use crate::fixture::Fixture;

@@ -12,7 +12,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_primitives::ProviderId;
 use serde::{Deserialize, Serialize};
 

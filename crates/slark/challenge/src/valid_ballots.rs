@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::{B256, Signature};
+use alloy_primitives::{B256, Signature};
 use iono_primitives::ProviderId;
 
 use crate::{

@@ -1,6 +1,6 @@
 //! What an operator has measured in a slot, with its signature.
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_bls::{SecretKey, Signature};
 use iono_quorum::OperatorSet;
 use serde::{Deserialize, Serialize};

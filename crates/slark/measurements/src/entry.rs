@@ -1,6 +1,6 @@
 //! The entries of a report, and their bytes; must match `contracts/src/interfaces/IMeasurements.sol`.
 
-use alloy::primitives::Bytes;
+use alloy_primitives::Bytes;
 use iono_primitives::{GpuModel, ProviderId};
 use iono_puzzle_gpu::Speed;
 use serde::Serialize;

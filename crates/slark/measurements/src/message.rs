@@ -1,13 +1,13 @@
 //! What operators sign; must match `contracts/src/interfaces/IMeasurements.sol`.
 
-use alloy::primitives::{Address, B256, Bytes, U256};
-use alloy::sol_types::{SolStruct, eip712_domain};
+use alloy_primitives::{Address, B256, Bytes, U256};
+use alloy_sol_types::{SolStruct, eip712_domain};
 
 use crate::Report;
 
 #[allow(missing_docs, unreachable_pub)]
 mod typed {
-    alloy::sol! {
+    alloy_sol_types::sol! {
         struct SlotMeasurements { uint256 slot; bytes gpus; bytes responses; }
         struct Ballot { uint256 slot; bytes32 seed; uint256 operator; bytes gpus; bytes responses; }
     }

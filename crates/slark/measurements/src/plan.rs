@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::keccak256;
+use alloy_primitives::keccak256;
 use iono_challenge::{Network, SlotPlan, SlotTimes};
 use iono_primitives::{GpuModel, ProviderId};
 

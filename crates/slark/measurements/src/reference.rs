@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use iono_primitives::GpuModel;
 use iono_puzzle_gpu::Speed;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::{Address, B256, hex};
+use alloy_primitives::{Address, B256, hex};
 use iono_bls::SecretKey;
 use iono_challenge::Slots;
 use iono_measurements::GpuOutcome::{Measured, Unknown, Wrong};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use alloy::primitives::aliases::U96;
+use alloy_primitives::aliases::U96;
 use iono_bindings::{EmissionStep, SplitStep};
 use iono_time::{WEEK, YEAR};
 

@@ -1,7 +1,8 @@
 //! Decodes the logs from which the ledger is derived.
 
-use alloy::primitives::{Address, B256, Log, U256};
-use alloy::sol_types::{self, SolEventInterface};
+use alloy_primitives::{Address, B256, Log, U256};
+use alloy_sol_types as sol_types;
+use alloy_sol_types::SolEventInterface;
 use iono_bindings::AddressBook;
 use iono_bindings::IArbiter::IArbiterEvents;
 use iono_bindings::IChallengeManager::IChallengeManagerEvents;

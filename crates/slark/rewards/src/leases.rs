@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::ILeaseBook::ILeaseBookEvents as Event;
 use iono_bindings::LeaseWords;
 use iono_bindings::enums::close_reason;
@@ -201,7 +201,7 @@ impl Leases {
 
 #[cfg(test)]
 mod tests {
-    use alloy::sol_types::{SolEvent, SolEventInterface as _};
+    use alloy_sol_types::{SolEvent, SolEventInterface as _};
     use iono_bindings::ILeaseBook as I;
 
     use super::*;

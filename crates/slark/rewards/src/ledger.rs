@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use alloy::primitives::{Address, Log, U256};
+use alloy_primitives::{Address, Log, U256};
 use iono_bindings::IChallengeManager::{IChallengeManagerEvents as ChallengeEvent, SlotReported};
 use iono_bindings::IChallengeRules::IChallengeRulesEvents as SpeedEvent;
 use iono_bindings::IEraManager::IEraManagerEvents as EraEvent;

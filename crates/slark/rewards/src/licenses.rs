@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as Event;
 use iono_bindings::LicenseEra;
 use iono_challenge::OperatorVotes;

@@ -1,6 +1,6 @@
 //! Rewards and penalties of a provider's era; the same results as `RewardMath.sol` and `RewardIndex.sol`.
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::{EraRules, ProviderEra};
 use iono_primitives::attributes::ORDINAL;
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::ILeaseBook::ILeaseBookEvents as Event;
 use iono_bindings::LeaseWords;
 use iono_primitives::{ProviderId, Resources, SIXTIETHS};

@@ -1,7 +1,7 @@
 //! The records of an era with their Merkle proofs, and the summary that operators sign (`IEraManager.sol`).
 
-use alloy::primitives::{Address, B256, keccak256};
-use alloy::sol_types::{SolStruct as _, SolValue, eip712_domain};
+use alloy_primitives::{Address, B256, keccak256};
+use alloy_sol_types::{SolStruct as _, SolValue, eip712_domain};
 use iono_bindings::{EraRules, EraSummary, LicenseEra, ProviderEra};
 use iono_quorum::MerkleTree;
 use serde::Serialize;

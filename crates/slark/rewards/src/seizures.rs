@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use alloy::primitives::{Address, U256};
+use alloy_primitives::{Address, U256};
 use iono_bindings::Harm;
 use iono_bindings::IArbiter::IArbiterEvents;
 use iono_bindings::IPenalties::{ClaimsFiled, releaseCall};

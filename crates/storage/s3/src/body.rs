@@ -117,7 +117,7 @@ fn stated_size(headers: &HeaderMap) -> Option<u64> {
 fn stated_md5(headers: &HeaderMap) -> S3Result<Option<String>> {
     let Some(value) = text(headers, "content-md5") else { return Ok(None) };
     match BASE64_STANDARD.decode(value) {
-        Ok(digest) if digest.len() == MD5_BYTES => Ok(Some(alloy::hex::encode(digest))),
+        Ok(digest) if digest.len() == MD5_BYTES => Ok(Some(alloy_primitives::hex::encode(digest))),
         _ => Err(s3_error!(InvalidDigest, "Content-MD5 is no MD5 in base64")),
     }
 }

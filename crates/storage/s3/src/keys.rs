@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use alloy::hex;
+use alloy_primitives::hex;
 use axum::http::Extensions;
 use iono_client::lease::check_name;
 use iono_client::{Error, ErrorKind, Result};

@@ -100,7 +100,7 @@ fn stated_sha256(headers: &HeaderMap) -> Option<[u8; SHA256_OUTPUT_LEN]> {
         return None;
     }
     let digits = text(headers, X_AMZ_CONTENT_SHA256.as_str())?;
-    alloy::hex::decode_to_array(digits).ok()
+    alloy_primitives::hex::decode_to_array(digits).ok()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! What clients need to reach the server.
 
-use alloy::hex;
+use alloy_primitives::hex;
 use iono_storage::Vault;
 use serde::Serialize;
 

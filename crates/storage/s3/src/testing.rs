@@ -1,6 +1,6 @@
 //! What the tests of several modules share.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_vault::{Object, Part};
 use s3s::S3Result;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use alloy::hex;
+use alloy_primitives::hex;
 use iono_storage::{Entry, Vault, Write, now};
 use iono_time::WEEK;
 use iono_vault::{Change, ObjectName};

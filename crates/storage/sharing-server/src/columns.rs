@@ -1,6 +1,6 @@
 //! Values as the tables have them.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_storage_api::{Code, ServiceError};
 use iono_time::Timestamp;
 

@@ -3,7 +3,7 @@
 //! A claim is a site's request to be served at a domain, and many sites can claim the same one. A claim is proven while
 //! a TXT record of the domain has the site's label: the subdomain that names the site among those of all vaults.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_sharing::{DomainName, SiteDomain};
 use iono_storage_api::{Code, ServiceError};
 use sqlx::AnyPool;

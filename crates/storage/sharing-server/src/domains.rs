@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, stream};
 use iono_sharing::{DnsState, DomainName, DomainOverview, DomainStatus, SiteDomain};

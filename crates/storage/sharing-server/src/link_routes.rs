@@ -7,7 +7,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use alloy::primitives::{B128, B256, hex};
+use alloy_primitives::{B128, B256, hex};
 use axum::extract::{Path, State};
 use axum::http::header::{AUTHORIZATION, CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::request::Parts;

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_sharing::{Id, Link, LinkState, LinkStatus};
 use iono_storage_api::{Code, ServiceError};
 use iono_time::{Timestamp, days};

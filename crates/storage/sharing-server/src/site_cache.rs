@@ -1,6 +1,6 @@
 //! Keeps the small files of sites in memory, so that their owners pay the holders for them once.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bytes::Bytes;
 use lru::LruCache;
 use parking_lot::Mutex;

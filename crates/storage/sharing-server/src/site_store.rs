@@ -1,6 +1,6 @@
 //! Sites in the indexer's database. One transaction replaces all files, and one query reads a site with a file.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_database::integer;
 use iono_sharing::{Site, SiteFile, SiteStatus};
 use iono_storage_api::{Code, ServiceError};

@@ -1,6 +1,6 @@
 //! Lets an indexer's operator take a reported link or site down.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_storage_api::{Code, ServiceError};
 use serde::Serialize;
 use sqlx::AnyPool;

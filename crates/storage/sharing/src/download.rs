@@ -8,7 +8,7 @@ mod requests;
 use std::io::{self, SeekFrom};
 use std::path::{Path, PathBuf};
 
-use alloy::primitives::{B128, hex};
+use alloy_primitives::{B128, hex};
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vault::{BLOCK_BYTES, PartCipher, SEALED_BLOCK_BYTES};
 use serde::Serialize;

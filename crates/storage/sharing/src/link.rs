@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_time::YEAR;
 use iono_vault::FormatError;
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use iono_vault::{FormatError, MAX_OBJECT_BYTES, PartCipher};

@@ -1,6 +1,6 @@
 //! What an indexer tells an owner.
 
-use alloy::primitives::Bytes;
+use alloy_primitives::Bytes;
 use serde::{Deserialize, Serialize};
 use url::Url;
 

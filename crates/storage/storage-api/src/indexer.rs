@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::{Address, B256};
+use alloy_primitives::{Address, B256};
 use iono_metered::Refusal;
 use iono_metered::peer::{Dialer, PEER_TIMEOUT, Peer, printable};
 use iono_storage_messages::{

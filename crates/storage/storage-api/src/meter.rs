@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_metered::ServiceError;
 use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_time::Timestamp;

@@ -7,7 +7,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256};
+use alloy_primitives::{Address, B256};
 use futures::FutureExt as _;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_storage_api::{Dialer, FundView, Market};

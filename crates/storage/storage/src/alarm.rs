@@ -6,7 +6,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use alloy::primitives::{B256, U256};
+use alloy_primitives::{B256, U256};
 use futures::future::join_all;
 use iono_client::Result;
 use iono_client::time::format_timestamp;

@@ -1,6 +1,6 @@
 //! Lists the vaults of a key. The chain has only the hash of a vault's name, so the journal keeps the name itself.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::{Amount, Result};
 use iono_storage_api::{Code, FundView, Market};
 use iono_usage::UsageBook;

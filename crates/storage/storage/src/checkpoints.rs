@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::io::{self, SeekFrom};
 use std::sync::Arc;
 
-use alloy::hex;
+use alloy_primitives::hex;
 use iono_client::Result;
 use iono_time::{DAY, WEEK};
 use iono_vault::{Change, Object, ObjectName};

@@ -4,7 +4,7 @@ mod obstacles;
 
 use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_client::{Amount, Result};
 use iono_storage_api::FundView;
 use iono_storage_rules::journal::majority;

@@ -13,7 +13,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryFutureExt as _};

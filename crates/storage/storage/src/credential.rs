@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256, hex};
+use alloy_primitives::{Address, B256, hex};
 use iono_client::{Error, ErrorKind, Result};
 use iono_vault::{SigningKey, VaultSecrets, decode, encode};
 use serde::{Deserialize, Serialize};

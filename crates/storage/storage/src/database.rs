@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_database::sqlite::{self, Durability, Options};
 use iono_database::{OpenError, Schema};
 use iono_storage_api::{Code, ServiceError};

@@ -8,7 +8,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_database::integer;
 use iono_storage_api::ServiceError;
 use iono_vault::{Change, Commit, Head, Move, Object, ObjectName, Slice, VaultKeys, decode, encode};

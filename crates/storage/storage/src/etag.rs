@@ -2,8 +2,7 @@
 
 use std::io;
 
-use alloy::hex;
-use alloy::primitives::B256;
+use alloy_primitives::{B256, hex};
 use iono_vault::Object;
 use md5::{Digest as _, Md5};
 use tokio::io::{AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _};

@@ -1,6 +1,6 @@
 //! Finds objects by their hashes. A Bloom filter spares the index 99 of 100 look-ups for hashes that it lacks.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use fastbloom::BloomFilter;
 use futures::TryStreamExt as _;
 use iono_client::Result;

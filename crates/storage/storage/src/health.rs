@@ -1,6 +1,6 @@
 //! The findings of a vault, which `iono storage status`, `iono watch` and the portal all show. Nothing here does I/O.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::time::{format_span, format_timestamp};
 use iono_health::{About, Finding, Kind, Severity, capitalised};
 use iono_time::WEEK;

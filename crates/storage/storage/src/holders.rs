@@ -10,7 +10,7 @@ mod ranking;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::{self, FuturesUnordered};

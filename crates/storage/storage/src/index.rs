@@ -6,7 +6,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_database::sqlite::begin_write;
 use iono_primitives::ProviderId;
 use iono_storage_api::{Code, ServiceError};

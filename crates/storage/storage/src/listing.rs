@@ -1,6 +1,6 @@
 //! Sorted listings. A page costs the same however many objects the vault has.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::Error;

@@ -1,6 +1,6 @@
 //! The two ways to name a vault: by its name, and by the first digits of its fund's id.
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 
 /// Fewest digits of a fund's id that stand for its vault. Fewer could be meant as the name of a new one, such as
 /// `2027`.

@@ -3,8 +3,8 @@
 //! A holder is paid through a channel, which reserves a part of the vault's fund up to the channel's limit. A payment
 //! is a voucher: a signed statement of the total that the channel owes so far.
 
-use alloy::primitives::U256;
-use alloy::primitives::aliases::U96;
+use alloy_primitives::U256;
+use alloy_primitives::aliases::U96;
 use futures::future::join_all;
 use iono_client::{Amount, Error, ErrorKind, Result};
 use iono_primitives::ProviderId;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage_api::{Code, Dialer, HolderHealth, Indexer};
 use iono_vault::{Endpoint, SignedDescriptor};

@@ -5,7 +5,7 @@
 
 mod choices;
 
-use alloy::primitives::{B256, U256};
+use alloy_primitives::{B256, U256};
 use iono_client::chain::GasUse;
 use iono_client::token::Token;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};

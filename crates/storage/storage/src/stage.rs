@@ -8,7 +8,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_vault::{
     BLOCK_BYTES, Change, Extent, MAX_OBJECT_BYTES, MAX_PIECE_BYTES, Object, ObjectName, Part, PartCipher,
@@ -302,7 +302,7 @@ impl Sealer {
         let object = &mut staged.object;
         object.modified = now();
         object.hash = B256::new(self.sealed_hash.finalize().into());
-        object.etag = alloy::hex::encode(self.plain_md5.clone().finalize());
+        object.etag = alloy_primitives::hex::encode(self.plain_md5.clone().finalize());
     }
 }
 

@@ -4,8 +4,8 @@ mod costs;
 
 use std::time::Duration;
 
-use alloy::primitives::aliases::U160;
-use alloy::primitives::{B256, U256};
+use alloy_primitives::aliases::U160;
+use alloy_primitives::{B256, U256};
 use iono_client::{Amount, Result};
 use iono_storage_api::{Fee, FundView, HolderHealth, HolderInfo, PreciseAmount};
 use iono_vault::{Endpoint, MONTH, SHARDS};

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{FutureExt as _, Stream, TryStreamExt as _};

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use iono_primitives::ProviderId;

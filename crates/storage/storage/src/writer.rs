@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::{Error, ErrorKind, Result};
 use iono_vault::{Change, ObjectName};
 use tokio::io::AsyncRead;

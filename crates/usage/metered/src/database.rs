@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_database::sqlite::{self, Durability, Options};
 use iono_database::{FileError, OpenError};
 pub use iono_database::{Schema, integer};

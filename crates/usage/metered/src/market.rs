@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256, U256};
+use alloy_primitives::{Address, B256, U256};
 use anyhow::Context as _;
 use iono_bindings::{AddressBook, INominalPrice, Stage};
 use iono_chain::ChainConfig;

@@ -1,8 +1,8 @@
 //! What a pass costs. The hash of its terms is the salt of its fund, so neither side can change them.
 
-use alloy::primitives::aliases::{U96, U160};
-use alloy::primitives::{Address, B256, U256, keccak256};
-use alloy::sol_types::SolValue as _;
+use alloy_primitives::aliases::{U96, U160};
+use alloy_primitives::{Address, B256, U256, keccak256};
+use alloy_sol_types::SolValue as _;
 use iono_reader::token::Token;
 use iono_records::PublicKey;
 use iono_usage::ChannelKey;

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use alloy::primitives::{Address, B256, Bytes, Log, LogData};
+use alloy_primitives::{Address, B256, Bytes, Log, LogData};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -1,7 +1,7 @@
 //! The SQL statements of both databases. SQLite and Postgres accept all of them (numbered parameters, upserts);
 //! only the beginning of a writing transaction differs, so one macro generates both implementations.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use serde_json::Value;
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{Migration, MigrationType, Migrator};

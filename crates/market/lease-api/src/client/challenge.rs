@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 use axum::body::Body;
 use bytes::Bytes;
 use futures::StreamExt as _;

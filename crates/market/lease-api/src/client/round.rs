@@ -1,6 +1,6 @@
 //! The client's side of rounds, for Slark operators. They need [`Client::with_seat`].
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use axum::body::Body;
 use http::Method;
 

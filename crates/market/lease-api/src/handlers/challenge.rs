@@ -1,6 +1,6 @@
 //! Routes of the challenges. They are public, with their own limit per address.
 
-use alloy::primitives::Keccak256;
+use alloy_primitives::Keccak256;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{FromRequestParts, Path, RawQuery, State};
 use axum::response::{IntoResponse as _, Response};

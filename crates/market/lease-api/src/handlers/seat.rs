@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use alloy::hex;
+use alloy_primitives::hex;
 use axum::extract::{FromRequestParts, Path};
 use http::header;
 use http::request::Parts;

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use serde::{Deserialize, Serialize};
 
 use crate::{AccessRecord, Outcome};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_puzzle::{Commitment, Size};
 use serde::{Deserialize, Serialize};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::{B256, Keccak256};
+use alloy_primitives::{B256, Keccak256};
 use iono_primitives::GpuModel;
 use iono_puzzle_gpu::{CardInfo, Commitment, Phase};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
 //! Manifests in requests and responses: the canonical bytes are the body, and the salt is in a header. The bytes
 //! are never encoded again, so that both sides compute the same hash.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bytes::Bytes;
 use iono_manifest::{DecodeError, LeaseManifest, Salt};
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use iono_primitives::{OrderId, ProviderId};
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,6 @@
 //! Small requests: a provider's price for new terms, and a restart.
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_primitives::LeaseId;
 use serde::{Deserialize, Serialize};
 

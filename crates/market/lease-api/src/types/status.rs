@@ -1,6 +1,6 @@
 //! The status of a lease.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_primitives::{CloseReason, LeaseId, LeaseState};
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@ use std::assert_matches;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use alloy::primitives::{Address, keccak256};
+use alloy_primitives::{Address, keccak256};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_identity::{Pin, ServerIdentity};

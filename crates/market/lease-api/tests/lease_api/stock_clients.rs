@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
+use alloy_primitives::Address;
 use iono_identity::{Domain, IdentityRequest};
 use iono_primitives::{LeaseId, WalletId};
 use iono_time::unix_now;

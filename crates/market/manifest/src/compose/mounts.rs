@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use alloy::hex;
-use alloy::primitives::keccak256;
+use alloy_primitives::{hex, keccak256};
 use iono_primitives::StorageClass;
 
 use super::draft::{Draft, ImageCopy, check_literal, label};

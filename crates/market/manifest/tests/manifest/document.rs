@@ -24,5 +24,5 @@ fn the_worked_example_is_correct() {
     let order = deployment.order();
     assert_eq!(format!("{:#066x}", order.resources.packed()), block(page, "Resources word"));
     let groups = iono_primitives::Group::encode(&order.groups);
-    assert_eq!(alloy::hex::encode_prefixed(groups), block(page, "Groups"));
+    assert_eq!(alloy_primitives::hex::encode_prefixed(groups), block(page, "Groups"));
 }

@@ -1,7 +1,7 @@
 //! Manifests that earlier releases accepted must keep their canonical form and their order: the hashes are on
 //! chain, and providers compare manifests with them.
 
-use alloy::primitives::{B256, b256, keccak256};
+use alloy_primitives::{B256, b256, keccak256};
 use iono_manifest::{parse, resolve};
 use iono_primitives::Group;
 
@@ -45,7 +45,7 @@ fn released_manifests_keep_their_hashes() {
         let words = format!(
             "{:#x} {} {} {} {:?} {} {}",
             plan.resources.packed(),
-            alloy::hex::encode(Group::encode(&plan.groups)),
+            alloy_primitives::hex::encode(Group::encode(&plan.groups)),
             plan.requirements,
             plan.flags,
             plan.duration,

@@ -6,12 +6,12 @@ use std::ops::Deref;
 
 use alloy::consensus::Transaction as _;
 use alloy::eips::BlockNumberOrTag;
-use alloy::primitives::{B256, U256};
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::SolCall as _;
+use alloy_primitives::{B256, U256};
+use alloy_sol_types::SolCall as _;
 use anyhow::{Context as _, Result};
 use iono_bindings::{IERC20, IMatchTaskManager, IOperatorRegistry, IOrderBook, IStakingManager, Quorum};
 use iono_bls::{PublicKey, SecretKey, check_shares};
@@ -73,7 +73,7 @@ impl OperatorMarket {
         for (hot, bid) in self.bids(rate) {
             let sender = self.net.anvil.signing(hot);
             for id in &ids {
-                let rate = alloy::primitives::aliases::U80::from(bid.0);
+                let rate = alloy_primitives::aliases::U80::from(bid.0);
                 let call = IOrderBook::placeBidCall { order: (*id).into(), rate, fizz: 0 };
                 let request = TransactionRequest::default().to(self.net.book.order_book);
                 let request = request.input(call.abi_encode().into()).gas_limit(GAS);

@@ -1,17 +1,17 @@
 //! Restaked weight: EigenLayer's core contracts on a real chain, and a market that reads them.
 
 use alloy::network::TransactionBuilder as _;
-use alloy::primitives::{Address, Bytes, U256, hex};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::{SolCall as _, SolValue as _};
+use alloy_primitives::{Address, Bytes, U256, hex};
+use alloy_sol_types::{SolCall as _, SolValue as _};
 use iono_bindings::{IDevDollar, IERC20, IOperatorRegistry};
 use iono_bls::SecretKey;
 use iono_testkit::{Anvil, Devnet, match_results, repo_root};
 use iono_time::DAY;
 
-alloy::sol! {
+alloy_sol_types::sol! {
     struct Details { address unused; address approver; uint32 optOutBlocks; }
     struct Approval { bytes signature; uint256 expiry; }
 
@@ -81,7 +81,7 @@ impl<'a> Deployer<'a> {
     }
 }
 
-async fn send(anvil: &Anvil, key: &PrivateKeySigner, to: Address, call: impl alloy::sol_types::SolCall) {
+async fn send(anvil: &Anvil, key: &PrivateKeySigner, to: Address, call: impl alloy_sol_types::SolCall) {
     let request = TransactionRequest::default().to(to).input(Bytes::from(call.abi_encode()).into());
     let sent = anvil.signing(key).send_transaction(request).await.unwrap();
     assert!(sent.get_receipt().await.unwrap().status());

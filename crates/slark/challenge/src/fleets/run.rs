@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_primitives::ProviderId;
 use iono_puzzle::{Done, MIN_SPEED, Size};
 use rand::rngs::StdRng;

@@ -1,7 +1,7 @@
 //! Rust and Solidity compute the same budgets, rewards, penalties and tiers from random records.
 
 use alloy::contract::Event;
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::IEraManager::{EraClosed, ProviderEraApplied};
 use iono_bindings::{IStakingManager, LicenseEra, ProviderEra};
 use iono_rewards::math::{self, SPON};

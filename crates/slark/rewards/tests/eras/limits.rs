@@ -1,6 +1,6 @@
 //! What earns nothing, and what is not lost, in the records of the real contracts.
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::{Harm, IArbiter, ILeaseBook, IPenalties, IProviderRegistry, IRewardRules};
 use iono_primitives::Resources;
 use iono_rewards::math::{self, SPON};

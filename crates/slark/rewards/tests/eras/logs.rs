@@ -1,9 +1,9 @@
 //! Logs of the real contracts, changed so that they are malformed or unknown.
 
-use alloy::primitives::{Address, B256, Log};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::Filter;
-use alloy::sol_types::SolEvent as _;
+use alloy_primitives::{Address, B256, Log};
+use alloy_sol_types::SolEvent as _;
 use iono_bindings::IProviderRegistry::{RecordChanged, admitCall};
 use iono_challenge::{Network, Slots};
 use iono_rewards::Ledger;

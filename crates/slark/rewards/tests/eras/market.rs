@@ -1,7 +1,7 @@
 //! A devnet with providers.
 
-use alloy::primitives::U256;
 use alloy::signers::local::PrivateKeySigner;
+use alloy_primitives::U256;
 use iono_bindings::{EraRules, IProviderRegistry, IRewardRules};
 use iono_testkit::{Devnet, ProviderSetup};
 

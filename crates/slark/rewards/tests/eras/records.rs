@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::enums::close_reason;
 use iono_bindings::{
     Harm, IERC20, ILeaseBook, IPaymentTokens, IProviderRegistry, IRewardRules, ISlarkLicense, ISlarkRegistry,

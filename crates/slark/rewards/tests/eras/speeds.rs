@@ -1,6 +1,6 @@
 //! What earns under the third rules of challenges, in the records of the real contracts.
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_bindings::{IChallengeRules, IProviderRegistry, ISlarkRegistry};
 use iono_primitives::Resources;
 use iono_rewards::math;

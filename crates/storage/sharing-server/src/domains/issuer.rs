@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use alloy::primitives::{B256, U256, hex, keccak256};
+use alloy_primitives::{B256, U256, hex, keccak256};
 use iono_acme::{AuthoritySettings, Orders, renewal_time};
 use iono_proxy::tls::{Certificate, Certificates};
 use iono_sharing::DomainName;

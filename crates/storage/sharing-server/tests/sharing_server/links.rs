@@ -1,6 +1,6 @@
 //! Claims, and the ends of links.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use futures::future::join_all;
 use iono_sharing::{Header, Link, LinkKey, LinkState, LinkUrl, download};
 use iono_sharing_server::{remove_all_links, remove_reported};

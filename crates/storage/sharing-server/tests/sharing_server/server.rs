@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bytes::Bytes;
 use iono_sharing::Content;
 use iono_sharing_server::{DOMAINS_SCHEMA, SCHEMA, Settings, Sharing, Slices};

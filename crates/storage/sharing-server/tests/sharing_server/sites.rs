@@ -1,6 +1,6 @@
 //! What visitors of a site get.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_sharing::{Site, SiteFile};
 use iono_sharing_server::remove_reported;
 use iono_time::{DAY, unix_now};

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use alloy::primitives::{B128, B256, hex};
+use alloy_primitives::{B128, B256, hex};
 use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::ServiceError;
 use reqwest::header::RANGE;

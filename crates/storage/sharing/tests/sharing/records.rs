@@ -1,6 +1,6 @@
 //! Properties of the records, with fixed seeds.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_sharing::{Content, Header, Link, LinkKey, Site, SiteFile, SiteName};
 use iono_vault::{Extent, encode};
 use proptest::prelude::*;

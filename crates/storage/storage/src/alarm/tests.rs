@@ -1,4 +1,4 @@
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use iono_client::token::Token;
 use iono_storage_api::{Channel, Fund};
 use iono_time::Timestamp;

@@ -1,6 +1,6 @@
 use std::io::Cursor;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use md5::{Digest as _, Md5};
 
 use super::*;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_storage_api::ServiceError;
 use iono_storage_rules::freeing::{SliceState, room_for_freed};
 use iono_vault::{Change, Commit, Signed, Slice, decode, encode};

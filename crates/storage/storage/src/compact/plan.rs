@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_vault::{MAX_PIECE_BYTES, Move};
 
 /// The sizes of small slices, in bytes. Only slices of one class are merged, and each class ends at

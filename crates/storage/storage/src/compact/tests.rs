@@ -1,6 +1,6 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use alloy::primitives::{Address, B256};
+use alloy_primitives::{Address, B256};
 use iono_client::PrivateKeySigner;
 use iono_vault::{Object, VaultKeys};
 

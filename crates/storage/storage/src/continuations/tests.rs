@@ -1,7 +1,7 @@
 use std::assert_matches;
 use std::path::Path;
 
-use alloy::primitives::{Address, U256};
+use alloy_primitives::{Address, U256};
 use iono_client::PrivateKeySigner;
 use iono_vault::{BLOCK_BYTES, Change, Commit, Piece, SEALED_BLOCK_BYTES, SHARDS, Slice, VaultKeys};
 

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::Result;
 use iono_vault::ObjectName;
 

@@ -3,7 +3,7 @@
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt as _;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_storage_api::ServiceError;
 use iono_vault::ObjectName;
 use sqlx::SqlitePool;

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 use iono_client::PrivateKeySigner;
 use iono_vault::VaultKeys;
 

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bytes::Bytes;
 use iono_client::Result;
 use iono_vault::{PROOF_BLOCK_BYTES, Slice};

@@ -1,6 +1,6 @@
 //! Decides a vault's settings from what the owner asks for and what the vault has already.
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage_rules::money::limit;
 use iono_vault::{Descriptor, Endpoint};

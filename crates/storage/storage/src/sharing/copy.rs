@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vault::{BLOCK_BYTES, Extent, MAX_PIECE_BYTES, Object, Part, PartCipher, Slice};
 use tokio::io::AsyncRead;

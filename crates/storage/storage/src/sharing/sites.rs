@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use futures::TryStreamExt as _;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_sharing::{Content, Overview, Site, SiteFile, SiteName, SiteStatus};

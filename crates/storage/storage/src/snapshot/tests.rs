@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256};
+use alloy_primitives::{Address, B256};
 use iono_client::PrivateKeySigner;
 use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Change, Commit, Extent, Move, Object, ObjectName, Part, Piece, Slice, VaultKeys, encode};
@@ -110,7 +110,7 @@ impl Machine {
         for name in lines_of("SELECT CAST(name AS TEXT) FROM objects").await.unwrap() {
             let name = ObjectName::try_from(name).unwrap();
             let object = self.index.object(&name).await.unwrap();
-            lines.push(format!("{name} {}", alloy::hex::encode(encode(&object))));
+            lines.push(format!("{name} {}", alloy_primitives::hex::encode(encode(&object))));
         }
         lines.sort();
         lines

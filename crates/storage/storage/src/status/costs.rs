@@ -1,6 +1,6 @@
 //! Works out what a vault costs, and how long its money lasts.
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use iono_storage_api::{Fee, PreciseAmount};
 
 const DAYS_PER_MONTH: u64 = 30;

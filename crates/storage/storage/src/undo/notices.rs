@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::undo::Upkeep;

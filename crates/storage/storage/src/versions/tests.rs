@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256};
+use alloy_primitives::{Address, B256};
 use iono_client::PrivateKeySigner;
 use iono_vault::{Change, Commit, Extent, Part, Piece, Slice, VaultKeys};
 use rand::rngs::StdRng;

@@ -1,6 +1,6 @@
 //! The tracing span around each request about a vault.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use axum::Router;
 use axum::extract::Request;
 use axum::middleware::{Next, from_fn};

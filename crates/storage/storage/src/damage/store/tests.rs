@@ -1,6 +1,6 @@
 use std::ops::Range;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_client::PrivateKeySigner;
 use iono_time::DAY;
 use iono_vault::{ObjectName, Part, UndoTime};

@@ -1,4 +1,4 @@
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 
 use super::Destination::{File, Folder, Outside};
 use super::*;

@@ -1,6 +1,6 @@
 //! Tells an owner whether a domain works, and what to do if not.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_sharing::{DnsState, DomainName, DomainOverview, DomainStatus, SiteDomain, SiteName};
 use serde::Serialize;
 

@@ -1,4 +1,4 @@
-use alloy::primitives::Bytes;
+use alloy_primitives::Bytes;
 
 use super::*;
 
