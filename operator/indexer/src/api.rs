@@ -166,7 +166,7 @@ async fn skip_silent(
     Record(()): Record<()>,
 ) -> HandlerResult<()> {
     let managed = node.find_for(caller, id)?;
-    managed.vault.index.commits.allow_skipping_silent(true).await.map(Record)
+    managed.vault.index.commits.allow_skipping_silent_holders(true).await.map(Record)
 }
 
 async fn append(

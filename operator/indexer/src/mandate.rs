@@ -37,7 +37,7 @@ impl Mandate {
         if role_so_far != Role::Manager {
             // Another indexer may take commits from now on, and silent holders could be the only ones that have them.
             // So if this one becomes the manager, it must not read the journal without those holders.
-            vault.index.commits.allow_skipping_silent(false).await?;
+            vault.index.commits.allow_skipping_silent_holders(false).await?;
             // Another indexer pays the holders now. This is saved at once, so that a restart cannot skip it.
             terms::forget(vault).await?;
         }

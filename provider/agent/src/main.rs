@@ -47,9 +47,10 @@ struct Cli {
     #[arg(long, env = "IONO_AGENT_LOG", default_value = "text", value_parser = log_format)]
     log: LogFormat,
     /// URL of a collector to which spans are exported, by OTLP over HTTP; none are exported when left out.
-    // The URL may contain a password, so `--help` must not show the variable's value.
+    // The URL may contain a password, so `--help` must not show the variable's value. It is checked only when the
+    // export starts, since clap would quote a malformed one.
     #[arg(long, env = "IONO_AGENT_OTLP_ENDPOINT", hide_env_values = true)]
-    #[arg(value_name = "URL", value_parser = otlp_endpoint)]
+    #[arg(value_name = "URL")]
     otlp_endpoint: Option<OtlpEndpoint>,
     #[command(subcommand)]
     command: Option<Command>,
@@ -72,11 +73,6 @@ fn log_format(text: &str) -> Result<LogFormat, String> {
         "json" => Ok(LogFormat::Json),
         other => Err(format!("`{other}` is neither text nor json")),
     }
-}
-
-/// Takes any text. It is checked when the export starts, since clap would quote a malformed URL with its password.
-fn otlp_endpoint(text: &str) -> serde_json::Result<OtlpEndpoint> {
-    serde_json::from_value(text.into())
 }
 
 #[tokio::main(worker_threads = 2)]

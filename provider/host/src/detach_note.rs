@@ -32,11 +32,11 @@ impl DetachNote {
     pub fn has_run_since(&self, lease: LeaseId, words: &LeaseWords) -> bool {
         let Some(unbilled) = self.leases.get(&lease.0) else { return false };
         // A later pause may be dated back beyond the note. An arbiter refunds seconds without ending a pause.
-        let was_refunded = words.unbilled > *unbilled && words.paused_by != ARBITER;
+        let has_pause_ended = words.unbilled > *unbilled && words.paused_by != ARBITER;
         match words.lease_state() {
             // A lease whose time was over was left as it was.
             Some(LeaseState::Active) => words.end > self.time,
-            Some(LeaseState::Paused) => words.stopped_at > self.time || was_refunded,
+            Some(LeaseState::Paused) => words.stopped_at > self.time || has_pause_ended,
             // Its volumes may be kept. One that was never confirmed has stopped at its start.
             Some(LeaseState::Closed) => {
                 let start = words.end.saturating_sub(words.duration.into());

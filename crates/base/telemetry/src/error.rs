@@ -25,7 +25,7 @@ pub enum TelemetryError {
         source: std::io::Error,
     },
     /// The collector's URL is malformed. The reason does not quote the URL, which may contain a password.
-    #[error("`telemetry.otlp_endpoint` is malformed: {0}; write for example `http://127.0.0.1:4318`")]
+    #[error("the OTLP endpoint is malformed: {0}; write for example `http://127.0.0.1:4318`")]
     OtlpEndpoint(String),
     /// The exporter of spans cannot be set up, for example because a variable `OTEL_*` asks for compression.
     #[error("cannot export spans: {0}")]

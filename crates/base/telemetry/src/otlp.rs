@@ -41,6 +41,12 @@ static PROVIDER: OnceLock<SdkTracerProvider> = OnceLock::new();
 #[serde(transparent)]
 pub struct OtlpEndpoint(String);
 
+impl From<String> for OtlpEndpoint {
+    fn from(url: String) -> Self {
+        Self(url)
+    }
+}
+
 impl fmt::Debug for OtlpEndpoint {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_tuple("OtlpEndpoint").finish_non_exhaustive()
@@ -143,10 +149,7 @@ impl CollectorClient {
         let mut last_warning = self.last_warning.lock();
         if last_warning.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL) {
             *last_warning = Some(Instant::now());
-            tracing::warn!(
-                reason,
-                "cannot export spans, so they are dropped; check `telemetry.otlp_endpoint`"
-            );
+            tracing::warn!(reason, "cannot export spans, so they are dropped; check the OTLP endpoint");
         }
     }
 }

@@ -10,7 +10,7 @@ use iono_function_protocol::contract::{WEI_PER_NATIVE_TOKEN, add_owner_fee};
 use iono_rounds::Kind;
 use serde::Serialize;
 
-use crate::deploy::Spending;
+use crate::deploy::PlannedSpending;
 use crate::function::Functions;
 use crate::manifest;
 use crate::project::Project;
@@ -100,7 +100,8 @@ impl Functions {
         let quoted =
             self.client.quote_with_gas(&manifest, &QuoteOptions { price, ..QuoteOptions::default() }).await?;
         let gas_dollars = quoted.provider_gas_dollars;
-        let deployment = Spending { orders: nodes, joining_nodes: nodes, ..Spending::default() };
+        let deployment =
+            PlannedSpending { orders: nodes, joining_nodes: nodes, ..PlannedSpending::default() };
         let max_cost = deployment.max_cost(quoted.quote.reserve.units, U256::from(terms.joinFee));
         let whole_price = self.client.highest_price(token, max_cost, deployment.gas(false)).await?;
         let lists = quoted.current_price_lists.or(quoted.quote.price_lists);

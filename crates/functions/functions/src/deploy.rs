@@ -22,7 +22,7 @@ use iono_function_protocol::gas::GasPrice;
 use iono_primitives::Rate;
 use serde::Serialize;
 
-pub(crate) use self::announcement::Spending;
+pub(crate) use self::announcement::PlannedSpending;
 use self::renewal::Payer;
 use crate::function::{Function, Functions, Version, id_of, name_word};
 use crate::project::{Plan, Project, join_fee};

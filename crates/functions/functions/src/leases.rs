@@ -32,7 +32,7 @@ pub(crate) struct OpenLease {
 }
 
 /// A provider that has had a lease of the function.
-pub(crate) struct Holder {
+pub(crate) struct InformedProvider {
     pub(crate) provider: u32,
     /// The index of the lease's node in the latest version. `None` if that version lacks the lease, or has no secrets.
     pub(crate) node: Option<usize>,
@@ -68,7 +68,7 @@ impl NodeLeases<'_> {
     }
 
     /// Who was sent which secrets, in the order of the known leases.
-    pub(crate) async fn holders(&self) -> Result<Vec<Holder>> {
+    pub(crate) async fn informed_providers(&self) -> Result<Vec<InformedProvider>> {
         let function = self.function;
         let mut latest_with_secrets = Vec::new();
         if !function.info.latest.is_zero() {
@@ -77,7 +77,7 @@ impl NodeLeases<'_> {
                 latest_with_secrets = latest.record.nodes;
             }
         }
-        let mut holders = Vec::new();
+        let mut informed_providers = Vec::new();
         for id in self.known().await? {
             let provider = lease_words(function.client().chain(), id).await?.provider;
             // An order without a match has no provider.
@@ -85,13 +85,13 @@ impl NodeLeases<'_> {
                 continue;
             }
             let agreed = function.client().lease(id).manifest().await.ok();
-            holders.push(Holder {
+            informed_providers.push(InformedProvider {
                 provider,
                 node: latest_with_secrets.iter().position(|node| node.lease == id),
                 secrets: agreed.map(|agreed| manifest::secrets_in(agreed.manifest.manifest())),
             });
         }
-        Ok(holders)
+        Ok(informed_providers)
     }
 
     /// The known leases that are open, in their order.

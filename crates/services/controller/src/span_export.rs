@@ -6,8 +6,6 @@
 use std::time::Duration;
 
 use iono_telemetry::{OtlpEndpoint, Shutdown};
-use serde::Deserialize as _;
-use serde::de::value::{Error, StrDeserializer};
 
 /// The environment variable with the URL of an OpenTelemetry collector.
 pub const OTLP_VARIABLE: &str = "IONO_OTLP_ENDPOINT";
@@ -19,7 +17,7 @@ const SERVER_END_TIMEOUT: Duration = Duration::from_secs(1);
 pub fn endpoint() -> Option<OtlpEndpoint> {
     let url = std::env::var_os(OTLP_VARIABLE).filter(|url| !url.is_empty())?;
     // Any text is taken here. The start of the export refuses one that is no URL.
-    OtlpEndpoint::deserialize(StrDeserializer::<Error>::new(&url.to_string_lossy())).ok()
+    Some(url.to_string_lossy().into_owned().into())
 }
 
 /// Begins the shutdown of a process that exports spans, and sends the pending ones. It does nothing in any other.

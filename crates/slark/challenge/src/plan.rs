@@ -109,7 +109,7 @@ impl Target {
     #[must_use]
     pub fn vote_without_proof(&self, missing: u8, now: &ListedProvider, first_block: u64) -> Vote {
         // A lease can take the machine of one part although the whole task fits, and the parts are solved again.
-        let was_interrupted = missing == 0 && self.terms.is_some() && now.room.has_grown(first_block);
+        let was_interrupted = missing == 0 && self.terms.is_some() && now.room.have_leases_grown(first_block);
         let had_room = !was_interrupted && self.task.is_none_or(|task| now.had_room(&task.size, first_block));
         match (had_room, self.terms.is_some_and(|terms| terms.is_overdue)) {
             (true, _) => Vote::Failed { missing },

@@ -82,7 +82,7 @@ impl RoomHistory {
     }
 
     /// Whether a lease began or grew in the block `since` or later. It is the leases that have grown, not the room.
-    pub(crate) fn has_grown(&self, since: u64) -> bool {
+    pub(crate) fn have_leases_grown(&self, since: u64) -> bool {
         self.grown_in >= since
     }
 

@@ -41,7 +41,7 @@ impl Access {
     /// holders enforce the vault's undo time (how long removed data is kept), so that a thief of the credential cannot
     /// delete data sooner.
     pub async fn credential(&self) -> Result<Credential> {
-        Box::pin(undo::guard(self)).await?;
+        Box::pin(undo::publish_undo_time(self)).await?;
         Ok(Credential { owners_reader: None, ..self.resolve().await?.credential })
     }
 }

@@ -165,7 +165,7 @@ pub(crate) async fn examine(vault: &Vault, effort: Effort) -> Result<Examined> {
     let verification = Box::pin(verification::verify(vault, effort)).await?;
     problems.extend(verification.problem);
     if effort == Effort::Thorough {
-        problems.extend(Box::pin(undo::problem(vault)).await?);
+        problems.extend(Box::pin(undo::warning(vault)).await?);
     }
     let totals = vault.index().totals().await?;
     let head = vault.index().head().await?;

@@ -122,7 +122,7 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
 /// The warning for the owner if the vault is locked, its marker is gone, or slices in use are on their way to deletion.
 /// The thief of a credential would mark such slices, to let the undo time pass while all objects still seem to be
 /// there.
-pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
+pub(crate) async fn warning(vault: &Vault) -> Result<Option<String>> {
     let query = sqlx::query_scalar("SELECT COUNT(*) FROM slices WHERE is_freed = 1 AND used > 0");
     let mut endangered: u64 = query.fetch_one(&vault.index().pool).await.map_err(ServiceError::from)?;
     let time = time(vault).await;
@@ -207,7 +207,7 @@ async fn remove_marker(vault: &Vault) -> Result<()> {
 }
 
 /// Sees to it that the vault has a signed undo time. Only then do its holders distrust the vault's own keys.
-pub(crate) async fn guard(access: &Access) -> Result<()> {
+pub(crate) async fn publish_undo_time(access: &Access) -> Result<()> {
     let vault = Vault::open(access).await?;
     require_capable_indexers(&vault.journal.holders, &vault.terms.descriptor()).await?;
     let signed = sign(&vault, access, |present| present).await?;

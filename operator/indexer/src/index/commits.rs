@@ -65,7 +65,7 @@ impl Commits {
         Ok(flag == 1)
     }
 
-    pub(crate) async fn allow_skipping_silent(&self, is_allowed: bool) -> Result<(), ServiceError> {
+    pub(crate) async fn allow_skipping_silent_holders(&self, is_allowed: bool) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_vaults SET may_skip_silent = $2 WHERE vault = $1 AND may_skip_silent <> $2",
         )

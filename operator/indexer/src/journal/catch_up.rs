@@ -108,7 +108,7 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), ServiceError> {
     if !rule.is_complete(journals_read, proven_forks) || is_within_snapshot {
         return Err(Code::Unavailable.because(format!("too few holders give their journal; {WAY_OUT}")));
     }
-    vault.index.commits.allow_skipping_silent(true).await
+    vault.index.commits.allow_skipping_silent_holders(true).await
 }
 
 async fn ask_for_head(vault: &Vault, provider: ProviderId) -> Option<Source> {

@@ -68,7 +68,7 @@ pub(crate) struct Database {
     limits: Limits,
     /// The connection that keeps the WAL open between calls. It is absent after a restore that has failed halfway.
     /// Writes and restores hold this lock, and take it before `access`.
-    keeper: Mutex<Option<Connection>>,
+    wal_connection: Mutex<Option<Connection>>,
     /// Shared by those who use a connection. Exclusive for work that needs the file or SQLite's memory alone.
     access: RwLock<()>,
     position: watch::Sender<Position>,
@@ -85,17 +85,18 @@ impl Database {
             checkpoints: Checkpoints::open(folder.join("checkpoints"))?,
             folder,
             limits,
-            keeper: Mutex::default(),
+            wal_connection: Mutex::default(),
             access: RwLock::default(),
             position: watch::Sender::default(),
             snapshots: Snapshots::default(),
         };
-        let keeper = database.recover().context("cannot open the database; check the lease's disk")?;
-        *database.keeper.lock() = Some(keeper);
+        let wal_connection =
+            database.recover().context("cannot open the database; check the lease's disk")?;
+        *database.wal_connection.lock() = Some(wal_connection);
         Ok(database)
     }
 
-    /// Finishes whatever was cut short, and returns the keeper. No connection may be open.
+    /// Finishes whatever was cut short, and returns the connection that keeps the WAL open. No connection may be open.
     fn recover(&self) -> anyhow::Result<Connection> {
         if self.folder.join(RESTORED).exists() {
             for name in [WAL, WAL_INDEX] {
@@ -106,12 +107,13 @@ impl Database {
             }
             fs::rename(self.folder.join(RESTORED), self.folder.join(FILE))?;
         }
-        let keeper = self.connect(OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
-        keeper.execute_batch("PRAGMA page_size = 4096; PRAGMA journal_mode = WAL")?;
-        journal::create(&keeper)?;
-        self.checkpoints.drop_foreign(&keeper)?;
-        self.advance(&keeper, journal::position(&keeper)?);
-        Ok(keeper)
+        let wal_connection =
+            self.connect(OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
+        wal_connection.execute_batch("PRAGMA page_size = 4096; PRAGMA journal_mode = WAL")?;
+        journal::create(&wal_connection)?;
+        self.checkpoints.drop_foreign(&wal_connection)?;
+        self.advance(&wal_connection, journal::position(&wal_connection)?);
+        Ok(wal_connection)
     }
 
     fn connect(&self, flags: OpenFlags) -> rusqlite::Result<Connection> {
@@ -126,8 +128,8 @@ impl Database {
     }
 
     /// Makes a committed position known, with its checkpoint if one is due.
-    fn advance(&self, keeper: &Connection, position: Position) {
-        if let Err(error) = self.checkpoints.save_if_due(keeper, position) {
+    fn advance(&self, wal_connection: &Connection, position: Position) {
+        if let Err(error) = self.checkpoints.save_if_due(wal_connection, position) {
             log!("{error:#}");
         }
         self.position.send_replace(position);
@@ -205,28 +207,28 @@ impl Database {
 
     /// Applies the next write. An earlier one gets its stored answer again.
     fn write(&self, call: &Call, next: Position) -> anyhow::Result<CallResponse> {
-        let mut keeper = self.keeper.lock();
-        let keeper = match &mut *keeper {
-            Some(keeper) => keeper,
+        let mut wal_connection = self.wal_connection.lock();
+        let wal_connection = match &mut *wal_connection {
+            Some(wal_connection) => wal_connection,
             absent => {
                 let _alone = self.access.write();
                 absent.insert(self.recover()?)
             }
         };
-        let position = journal::position(keeper)?;
+        let position = journal::position(wal_connection)?;
         if position.count.checked_add(1) != Some(next.count) {
-            let stored = journal::answer(keeper, &next)?;
+            let stored = journal::answer(wal_connection, &next)?;
             return stored
                 .with_context(|| format!("the database is at write {}; send the next", position.count));
         }
-        self.checkpoints.save_if_due(keeper, position)?;
+        self.checkpoints.save_if_due(wal_connection, position)?;
         if fs::metadata(self.folder.join(WAL))?.len() > MAX_WAL_BYTES {
             let _alone = self.access.write();
             self.snapshots.clear();
-            keeper.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")?;
+            wal_connection.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")?;
         }
         let answer = self.apply(call, next).context("cannot apply the write; check the lease's disk")?;
-        self.advance(keeper, next);
+        self.advance(wal_connection, next);
         Ok(answer)
     }
 
@@ -254,7 +256,7 @@ impl Database {
 
     /// Replaces the database by a copy of a checkpoint's file, or by an empty one.
     pub(crate) fn restore(&self, checkpoint: Option<(&Path, Position)>) -> anyhow::Result<()> {
-        let mut keeper = self.keeper.lock();
+        let mut wal_connection = self.wal_connection.lock();
         let copy = self.folder.join("restored.part");
         if let Some((file, position)) = checkpoint {
             let found =
@@ -268,8 +270,8 @@ impl Database {
         publish(&copy, &self.folder.join(RESTORED))?;
         self.snapshots.clear();
         // The old connection has to be closed before the files are replaced.
-        *keeper = None;
-        *keeper = Some(self.recover()?);
+        *wal_connection = None;
+        *wal_connection = Some(self.recover()?);
         log!("restored to write {}", self.position.borrow().count);
         Ok(())
     }

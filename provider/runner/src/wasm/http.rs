@@ -49,7 +49,7 @@ impl Client {
         let stream = self.outbound.open(url, if is_tls { 443 } else { 80 }).await;
         let stream = stream.map_err(|error| match error.kind() {
             io::ErrorKind::PermissionDenied => match refusals {
-                Some(refusals) => refusals.note_audit_result(&error.to_string()),
+                Some(refusals) => refusals.note_refusal(&error.to_string()),
                 None => Error::HttpRequestDenied,
             },
             io::ErrorKind::InvalidInput => Error::HttpRequestUriInvalid,
@@ -95,7 +95,7 @@ impl Refusals {
 
     /// Notes why the relay has not connected, and returns the error that the function's code gets. `verdict` is the
     /// text of the relay's refusal.
-    fn note_audit_result(&self, verdict: &str) -> Error {
+    fn note_refusal(&self, verdict: &str) -> Error {
         let Some(refusal) = EgressError::of_verdict(verdict) else { return Error::DestinationUnavailable };
         self.note(refusal);
         if refusal == EgressError::RateLimit {

@@ -51,14 +51,14 @@ impl Extension {
 
 /// What a rollout is about to pay for.
 #[derive(Default)]
-pub(crate) struct Spending<'a> {
+pub(crate) struct PlannedSpending<'a> {
     pub(crate) extensions: &'a [Extension],
     pub(crate) orders: usize,
     /// The nodes that may be paid for joining a version.
     pub(crate) joining_nodes: usize,
 }
 
-impl Spending<'_> {
+impl PlannedSpending<'_> {
     /// The most that it costs with fees. Both prices are for one node, in the token's smallest unit.
     pub(crate) fn max_cost(&self, order_reserve: U256, join_fee: U256) -> U256 {
         let extending: U256 = self.extensions.iter().map(|extension| extension.max_cost).sum();
@@ -111,7 +111,7 @@ impl Rollout<'_> {
     }
 
     /// Announces some spending, unless there is none.
-    pub(super) async fn announce(&self, spending: &Spending<'_>) -> Result<()> {
+    pub(super) async fn announce(&self, spending: &PlannedSpending<'_>) -> Result<()> {
         if spending.extensions.is_empty() && spending.orders == 0 && spending.joining_nodes == 0 {
             return Ok(());
         }
@@ -125,11 +125,11 @@ impl Rollout<'_> {
         if self.announced_orders.try_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
             return Ok(());
         }
-        let spending = Spending { orders: 1, ..Spending::default() };
+        let spending = PlannedSpending { orders: 1, ..PlannedSpending::default() };
         self.emit_price(&spending, "one more order, in place of one that has failed".to_owned()).await
     }
 
-    async fn emit_price(&self, spending: &Spending<'_>, scope: String) -> Result<()> {
+    async fn emit_price(&self, spending: &PlannedSpending<'_>, scope: String) -> Result<()> {
         let Self { function, plan, .. } = self;
         let client = function.client();
         let order_reserve = match plan.secrets.first().filter(|_| spending.orders > 0) {
@@ -161,7 +161,7 @@ mod tests {
             (&kept[..1], 0, 0, 800, "7d of 1 kept node"),
             (&[], 0, 4, 4, "a new version"),
         ] {
-            let spending = Spending { extensions, orders, joining_nodes };
+            let spending = PlannedSpending { extensions, orders, joining_nodes };
             assert_eq!(spending.max_cost(U256::from(862), U256::ONE), U256::from(cents), "{scope}");
             assert_eq!(spending.describe(WEEK), scope);
         }

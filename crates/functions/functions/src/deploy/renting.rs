@@ -17,7 +17,7 @@ use iono_client::store::DeploymentRecord;
 use iono_client::{Client, Error, ErrorKind, Event, OrderOptions, Result};
 use iono_primitives::LeaseState;
 
-use super::announcement::{Extension, Spending};
+use super::announcement::{Extension, PlannedSpending};
 use super::secrets::{Place, own_secrets, place_of, stays_with};
 use super::{Rollout, start};
 use crate::backing::{Pledge, risks_stake};
@@ -58,7 +58,7 @@ pub(super) async fn rent_nodes(rollout: &Rollout<'_>) -> Result<Vec<u64>> {
     let orders = nodes.len() - kept.len();
     let has_started = orders == 0 && Box::pin(rollout.has_started(&kept)).await?;
     let joining_nodes = if has_started { 0 } else { nodes.len() };
-    Box::pin(rollout.announce(&Spending { extensions: &extensions, orders, joining_nodes })).await?;
+    Box::pin(rollout.announce(&PlannedSpending { extensions: &extensions, orders, joining_nodes })).await?;
     extend_all(rollout.function.client(), &extensions).await?;
 
     // Order the missing leases: first those of bound nodes, and then the others at drawn providers.
@@ -112,7 +112,8 @@ async fn extend_serving_leases(rollout: &Rollout<'_>, leases: &[OpenLease]) -> R
             providers.push(lease.words.provider);
         }
     }
-    Box::pin(rollout.announce(&Spending { extensions: &extensions, ..Spending::default() })).await?;
+    Box::pin(rollout.announce(&PlannedSpending { extensions: &extensions, ..PlannedSpending::default() }))
+        .await?;
     extend_all(function.client(), &extensions).await?;
     Ok(providers)
 }
@@ -183,14 +184,14 @@ async fn bound_nodes(rollout: &Rollout<'_>, nodes: &[Option<Rented>]) -> Result<
     if candidates.is_empty() {
         return Ok(Vec::new());
     }
-    let holders = function.node_leases().holders().await?;
+    let informed_providers = function.node_leases().informed_providers().await?;
     let mut taken: Vec<u32> = nodes.iter().flatten().map(|rented| rented.provider).collect();
     let mut bound = Vec::new();
     for node in candidates {
-        match place_of(&plan.secrets, node, &holders, &taken, &options.replace) {
+        match place_of(&plan.secrets, node, &informed_providers, &taken, &options.replace) {
             Place::Anywhere => {
                 // The node may be free only because of `--replace`. Its secret then reaches another provider, so warn.
-                if let Place::At(provider) = place_of(&plan.secrets, node, &holders, &taken, &[]) {
+                if let Place::At(provider) = place_of(&plan.secrets, node, &informed_providers, &taken, &[]) {
                     warn_of_move(rollout, node, provider, "--replace names it");
                 }
             }

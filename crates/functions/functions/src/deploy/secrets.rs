@@ -1,13 +1,13 @@
 //! Keeps a secret that not all nodes have with the provider that has seen it, so that it can be revoked alone.
 //!
 //! An owner can give each node an API key of its own. If a replaced node took its key to a new provider, two providers
-//! would know that key. In this file a `plan` is the list of each node's secrets, and a *holder* is a provider that has
+//! would know that key. In this file a `plan` is the list of each node's secrets, and an *informed provider* is one that has
 //! had a lease of the function, with the secrets in that lease's manifest.
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_manifest::Secret;
 
-use crate::leases::Holder;
+use crate::leases::InformedProvider;
 use crate::manifest::Secrets;
 
 /// Who may get the lease of a node.
@@ -34,12 +34,12 @@ fn has(secrets: &Secrets, value: &Secret) -> bool {
     secrets.values().any(|known| known == value)
 }
 
-/// Decides where a node may go. `holders` has the latest leases first, `taken` the providers of other nodes, and
+/// Decides where a node may go. `informed_providers` has the latest leases first, `taken` the providers of other nodes, and
 /// `replaced` those whose secrets the owner lets pass on.
 pub(super) fn place_of(
     plan: &[Secrets],
     node: usize,
-    holders: &[Holder],
+    informed_providers: &[InformedProvider],
     taken: &[u32],
     replaced: &[u32],
 ) -> Place {
@@ -49,7 +49,7 @@ pub(super) fn place_of(
     let mut place = Place::Anywhere;
     for value in values {
         let copies = nodes_with(plan, value);
-        let seen_by = providers_with(value, copies, node, holders);
+        let seen_by = providers_with(value, copies, node, informed_providers);
         let latest = &seen_by[..copies.min(seen_by.len())];
         // The value may reach a new provider if the owner gives it to more nodes than providers have seen it, or has
         // replaced one of the providers that had it last.
@@ -71,17 +71,24 @@ pub(super) fn place_of(
 /// The providers that may have seen the value of a secret, latest first. `copies` is the number of nodes that get the
 /// value. If fewer manifests show it, it may be in a manifest that is lost. That is assumed only of this node's own
 /// earlier lease. Otherwise a provider could get another's secret by withholding its own manifest.
-fn providers_with(value: &Secret, copies: usize, node: usize, holders: &[Holder]) -> Vec<u32> {
+fn providers_with(
+    value: &Secret,
+    copies: usize,
+    node: usize,
+    informed_providers: &[InformedProvider],
+) -> Vec<u32> {
     let mut providers = Vec::new();
-    for holder in holders {
-        let shows_it = holder.secrets.as_ref().is_some_and(|secrets| has(secrets, value));
-        if shows_it && !providers.contains(&holder.provider) {
-            providers.push(holder.provider);
+    for informed in informed_providers {
+        let shows_it = informed.secrets.as_ref().is_some_and(|secrets| has(secrets, value));
+        if shows_it && !providers.contains(&informed.provider) {
+            providers.push(informed.provider);
         }
     }
     if providers.len() < copies {
-        let lost = holders.iter().find(|holder| holder.secrets.is_none() && holder.node == Some(node));
-        providers.extend(lost.map(|holder| holder.provider));
+        let lost = informed_providers
+            .iter()
+            .find(|informed| informed.secrets.is_none() && informed.node == Some(node));
+        providers.extend(lost.map(|informed| informed.provider));
     }
     providers
 }

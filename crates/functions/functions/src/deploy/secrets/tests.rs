@@ -38,12 +38,12 @@ fn an_own_secret_stays_with_the_provider_that_has_seen_it() {
         ("a secret for one more node", "b a c", "a a c", vec![2], vec![], Anywhere),
         ("one of two nodes and one of its own", "ax ay bz", "ay ax bz", vec![], vec![], At(2)),
     ] {
-        let holders: Vec<Holder> = manifests(earlier)
+        let informed_providers: Vec<InformedProvider> = manifests(earlier)
             .into_iter()
             .enumerate()
-            .map(|(node, secrets)| Holder { provider: node as u32 + 1, node: Some(node), secrets })
+            .map(|(node, secrets)| InformedProvider { provider: node as u32 + 1, node: Some(node), secrets })
             .collect();
-        assert_eq!(place_of(&plan(planned), 0, &holders, &taken, &replaced), expected, "{case}");
+        assert_eq!(place_of(&plan(planned), 0, &informed_providers, &taken, &replaced), expected, "{case}");
     }
 }
 
