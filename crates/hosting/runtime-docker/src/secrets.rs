@@ -27,7 +27,8 @@ impl Secrets {
         Ok(self.memory.own()?.join(lease.to_string()))
     }
 
-    /// Writes the service's secrets to a directory named by their spec hash, and returns their mounts.
+    /// Writes the service's secrets to a directory named `spec`, and returns their mounts. `spec` is the hash that
+    /// tells one version of the service's container from another. `user` is the container's user, as in `1000:1000`.
     pub(crate) fn write(
         &self,
         lease: LeaseId,
@@ -60,7 +61,7 @@ impl Secrets {
         Ok(mounts)
     }
 
-    /// Removes the secrets of versions other than these.
+    /// Removes the lease's secrets, except those of the container versions whose hashes are in `specs`.
     pub(crate) fn prune(&self, lease: LeaseId, specs: &[&str]) -> Result<(), RuntimeError> {
         let Ok(dir) = self.dir(lease) else { return Ok(()) };
         for service in entries(&dir)? {

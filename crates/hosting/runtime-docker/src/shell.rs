@@ -23,8 +23,9 @@ impl ReplicaShell for ContainerShell {
         exec::start(&self.engine, &self.container.id, command, None, None).await
     }
 
-    /// Bytes that the container may still write below a folder. The writable layer and the image's own volumes share a
-    /// limit that is only measured.
+    /// Bytes that the container may still write below a folder, or `None` in `/dev` and in a mount with a size of its
+    /// own. The writable layer and the volumes that the image declares share one limit. No file system enforces their
+    /// sum, so a writer cannot learn it from the free space.
     async fn room(&self, real_folder: &str) -> Result<Option<u64>, RuntimeError> {
         let Self { engine, volumes, container } = self;
         let is_below = |mount: &str| Path::new(real_folder).starts_with(mount);

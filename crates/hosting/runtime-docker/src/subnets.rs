@@ -97,6 +97,7 @@ impl Ipv4Network {
     /// A free subnet of this network with addresses for `hosts` containers. The search starts at a position
     /// derived from `seed`, so that two providers on one engine seldom try the same one.
     pub(crate) fn allocate(self, hosts: u32, seed: u64, used: &[Ipv4Network]) -> Option<Ipv4Network> {
+        // No container can have the network's own address, the gateway's or the broadcast address.
         let needed = u64::from(hosts) + 3;
         let prefix = (self.prefix..=26).rev().find(|prefix| 1u64 << (32 - u32::from(*prefix)) >= needed)?;
         let step = 1u64 << (32 - u32::from(prefix));

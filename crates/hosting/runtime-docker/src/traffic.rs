@@ -1,4 +1,7 @@
 //! Limits on the traffic of leases, cuts of their networks, and the record of their connections.
+//!
+//! The provider states each lease's limits in a policy, and this module turns them into chains of the firewall for the
+//! lease's bridge. A cut takes a lease off the network until it is restored.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::ErrorKind;
@@ -26,7 +29,7 @@ use crate::subnets::Ipv4Network;
 const THIS_MACHINE: &str = "local";
 /// Has an entry for each network interface of this machine.
 const INTERFACES: &str = "/sys/class/net";
-/// The rules are tried under this number, which no lease has.
+/// The lease id under which `try_rules` tests the kernel. No real lease has it.
 const TRIAL_LEASE: LeaseId = LeaseId(u64::MAX);
 
 /// What the recorder's thread reads.
@@ -50,6 +53,7 @@ impl LeaseDirectory for Directory {
 #[derive(Debug)]
 pub(crate) struct Traffic {
     engine: Arc<Engine>,
+    /// Whether this runtime sets the firewall's rules. If not, the machine's owner does.
     is_managed: bool,
     record_folder: PathBuf,
     /// Has an empty file for each lease that is cut off, which outlasts a reboot.
@@ -57,7 +61,8 @@ pub(crate) struct Traffic {
     /// The limits that the provider has stated last. The lock allows one change of the firewall at a time.
     stated: tokio::sync::Mutex<BTreeMap<LeaseId, TrafficRules>>,
     directory: Arc<Directory>,
-    /// Started by the first policy, so that a command beside the daemon records nothing.
+    /// Writes the record of connections. The first policy starts it, so that only the daemon records, and not a command
+    /// that runs beside the daemon.
     recorder: OnceLock<Recorder>,
     /// Set once the kernel has taken the rules of a trial.
     is_supported: OnceCell<()>,
@@ -108,6 +113,8 @@ impl Traffic {
             let counters = firewall.counters(&self.engine.names.bridge(*lease));
             report.counters.insert(*lease, BTreeMap::from([(THIS_MACHINE.to_owned(), counters)]));
         }
+
+        // Put back any chain that is missing or differs from the stated limits.
         firewall.change(&self.chains_of_existing(&stated), &[]).await.map_err(failed)?;
         drop(stated);
         self.find_subnets(report.counters.keys().copied().collect()).await?;
@@ -225,8 +232,8 @@ impl Traffic {
         self.is_supported.get_or_try_init(trial).await.copied()
     }
 
-    /// The chains of the leases that have a network. A provider still states a lease for a moment after its removal, and
-    /// nothing would remove its chains again.
+    /// The chains of those leases whose bridge exists. The provider's policy still lists a lease for a moment after its
+    /// removal. If its chains were created again then, nothing would ever remove them.
     fn chains_of_existing(&self, leases: &BTreeMap<LeaseId, TrafficRules>) -> Vec<Chain> {
         let has_bridge =
             |lease: LeaseId| Path::new(INTERFACES).join(self.engine.names.bridge(lease)).exists();

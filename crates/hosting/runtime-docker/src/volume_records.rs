@@ -1,7 +1,8 @@
 //! Which persistent volumes were made. Without this knowledge, one that is gone would be made anew, empty.
 //!
-//! Each has an empty volume in the engine, which outlives the daemon's disk, and an empty file among the daemon's
-//! own, which outlives `docker system prune`. Volumes of earlier releases are known by their containers' mounts.
+//! Each persistent volume has two records. One is an empty volume in the engine, which outlives the daemon's disk. The
+//! other is an empty file among the daemon's own, which outlives `docker system prune`. A volume from an earlier
+//! release has neither, and is known only by its container's mounts.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -20,7 +21,7 @@ use crate::folders::{create_private, entries};
 
 /// The kind of the engine's volumes in their labels.
 const KIND: &str = "volume-record";
-/// The file with the path of the folder that was marked last.
+/// Name of the file that holds the path of the data folder that was last marked as this provider's.
 const FOLDER_FILE: &str = "folder";
 
 /// One persistent volume of one replica.
@@ -135,7 +136,7 @@ impl Records {
         Ok(())
     }
 
-    /// Whether the folder at this path was marked.
+    /// Whether the data folder at this path is the one that was last marked as this provider's.
     pub(crate) fn has_folder(&self, path: &Path) -> bool {
         fs::read(self.dir.join(FOLDER_FILE)).is_ok_and(|known| known == path.as_os_str().as_encoded_bytes())
     }
@@ -171,7 +172,9 @@ impl Records {
     }
 }
 
-/// The mount point of the container's file system that has the directory `source`, in whichever data folder.
+/// The mount point of the volume to which `source`, the host's path of one of the container's mounts, belongs; `None`
+/// for other mounts. A volume's files are in `<lease>/<service>/<replica>/<name>/data` or one level below. Only that
+/// end of the path is compared, since the data folder may have moved.
 pub(crate) fn file_system_of<'a>(container: &Container, source: &'a str) -> Option<&'a Path> {
     let replica_dir = format!("{}/{}/{}", container.lease, container.service, container.replica);
     let data = Path::new(source).ancestors().take(2).find(|folder| folder.ends_with("data"))?;

@@ -1,4 +1,4 @@
-//! Notes which volume is behind each claim of a lease, and so finds data that is gone.
+//! Notes which volume is behind each PersistentVolumeClaim ("claim") of a lease, and so finds data that is gone.
 //!
 //! A claim's name does not show whether it was deleted and made anew. The record is an annotation of the lease's
 //! stored manifest, so it outlasts the lease's namespace and the provider's disk.
@@ -96,8 +96,8 @@ impl ClaimRecords {
         Ok(lost.into_iter().map(|(claim, noted)| LostClaim { lease, claim, volume: noted.volume }).collect())
     }
 
-    /// [`Self::note`] and [`Self::lost`] for a caller that asks every few seconds. The cluster keeps a claim while a
-    /// pod uses it, so it is seldom asked while the same pods run.
+    /// [`Self::note`] and [`Self::lost`] for a caller that asks every few seconds. The cluster does not delete a claim
+    /// while a pod uses it. So while the same pods run, the API server is asked only once in `RECHECK_AFTER`.
     pub(crate) async fn watch(&self, lease: LeaseId) -> Result<Vec<LostClaim>, RuntimeError> {
         let running_pods: BTreeSet<String> =
             self.running_pods(lease).iter().map(|pod| uid_of(pod).to_owned()).collect();
@@ -108,7 +108,7 @@ impl ClaimRecords {
         self.last_checks.lock().remove(&lease);
         self.note(lease).await?;
         let lost = self.lost(lease).await?;
-        // A deleted claim goes some time after its pod.
+        // A deleted claim disappears some time after its pod. So the result is remembered only if every pod runs.
         let all_pods_run =
             self.cluster.cache.pods.of_lease(lease).iter().all(|pod| running_pods.contains(uid_of(pod)));
         if lost.is_empty() && all_pods_run {

@@ -31,7 +31,9 @@ pub(crate) struct Guards {
     cluster: Arc<Cluster>,
     commands: Arc<Commands>,
     namespace: String,
-    /// The pods of guards that have no lease, with the state that they got. The lock allows one round at a time.
+    /// The guards whose nodes have no lease, by their pods' uids, with the state that each was last sent. Such a guard
+    /// has no counters to collect, so it is not asked again until its state changes. The lock allows one round at a
+    /// time.
     idle: tokio::sync::Mutex<BTreeMap<Option<String>, NodeState>>,
 }
 
@@ -49,6 +51,8 @@ impl Guards {
         let mut idle = self.idle.lock().await;
         let pods = self.cluster.cache.pods.all();
         let mut leases = leases_by_node(pods.iter().map(|pod| &**pod), policy, is_cut);
+
+        // Work out each guard's state, and which guards have to be asked.
         let (mut due, mut still_idle) = (Vec::new(), BTreeMap::new());
         for (node, guard) in self.running() {
             let state = NodeState {
@@ -62,8 +66,12 @@ impl Guards {
                 due.push((node, guard, state));
             }
         }
+
+        // The leases that are left run on nodes without a guard.
         let mut report = TrafficReport::default();
         report.problems.extend(leases.keys().map(|node| without_guard(node)));
+
+        // Send the states. Each guard answers with its counters.
         let answers = due.iter().map(|(_, guard, state)| self.ask(guard, "enforce", state));
         let answers: Vec<Result<BTreeMap<LeaseId, Counters>, _>> = join_all(answers).await;
         for ((node, guard, state), answer) in due.into_iter().zip(answers) {

@@ -57,7 +57,8 @@ impl Inventory {
         Ok(machines.into_values().collect())
     }
 
-    /// The nodes that would give a pod something else than a whole card of this model. The scheduler counts only units.
+    /// The nodes that would give a pod something other than a whole card of this model. The scheduler counts only units
+    /// of the GPU resource and knows no models, so a pod has to avoid these nodes by name.
     pub(crate) async fn nodes_unfit_for(&self, model: GpuModel) -> BTreeSet<String> {
         let machines = self.nodes_where(|_| true).await.into_values();
         machines.filter(|machine| is_unfit(machine, model)).map(|machine| machine.name).collect()
@@ -81,6 +82,7 @@ impl Inventory {
         machines
     }
 
+    /// Sets the machine's GPUs to zero, with the reason, if they are parts of cards or NVIDIA's toolkit is unsafe.
     fn withhold_gpus(&self, machine: &mut Machine, node: &Node, others: &[Arc<Pod>]) {
         if machine.all.gpus == 0 {
             return;

@@ -38,7 +38,8 @@ pub(crate) fn was_killed_by_probe(events: &[Event], after_ms: u64) -> bool {
     })
 }
 
-/// Why the node has not got as far as the pod's image.
+/// Why the node cannot give the pod its volumes or its network. `None` once it has begun to pull the image, since that
+/// step comes after both.
 pub(crate) fn setup_failure(events: &[Event]) -> Option<&str> {
     if events.iter().any(|event| matches!(reason(event), "Pulling" | "Pulled")) {
         return None;

@@ -80,8 +80,8 @@ pub struct ExistingState {
     pub root_mounts: BTreeSet<String>,
     /// Services that have a readiness probe, as earlier releases gave them, in place of a startup probe.
     pub readiness_probes: BTreeSet<String>,
-    /// Services that an earlier release has started with this manifest. They get no larger shared memory and no
-    /// further variables, for which their pods would be replaced.
+    /// Services that an earlier release has started with this manifest. They do not get the default size of shared
+    /// memory and the default environment variables, since any change of the pod template would replace their pods.
     pub without_defaults: BTreeSet<String>,
     /// Services that a release up to 0.3.0 has started with this manifest. They get no tolerations, and their commands
     /// stay as they were sent, since their pods would be replaced otherwise.
@@ -176,10 +176,12 @@ impl Context<'_> {
         self.workload.lease
     }
 
+    /// Whether the service gets the default shared memory and variables; see [`ExistingState::without_defaults`].
     fn has_defaults(&self, service: &Service) -> bool {
         !self.existing.without_defaults.contains(&service.name)
     }
 
+    /// False for a service that keeps the pod template of release 0.3.0; see [`ExistingState::old_templates`].
     fn has_new_template(&self, service: &Service) -> bool {
         !self.existing.old_templates.contains(&service.name)
     }

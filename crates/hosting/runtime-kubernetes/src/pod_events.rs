@@ -1,5 +1,6 @@
-//! Turns changes of pods into events, saves the last log lines of ending containers, and adds ready pods to the
-//! router outside of updates.
+//! Turns changes of pods into events, saves the last log lines of ending containers, and opens the readiness gate of
+//! pods that become ready outside of updates. The cluster counts a pod with this gate ("routed") as ready only once the
+//! provider has opened it, which lets an update wait for the router.
 
 use std::sync::Arc;
 
@@ -81,7 +82,7 @@ impl PodEvents {
         replicas.iter().find(|one| one.pod.metadata.uid == pod.metadata.uid).map_or(0, |one| one.index)
     }
 
-    /// Makes the kubelet look at a pod again, by a change of it.
+    /// Makes the kubelet look at a pod again, by changing one of the pod's annotations.
     async fn trigger_sync(&self, lease: LeaseId, pod: &Pod) {
         let patch = json!({"metadata": {"annotations": {key("started"): iono_runtime::now().to_string()}}});
         let patched = async {

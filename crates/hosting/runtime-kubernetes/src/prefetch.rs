@@ -100,6 +100,8 @@ impl Prefetcher {
         if let Some(mirror) = own_sources.into_iter().find(|source| source.login.is_none()) {
             return Ok(mirror);
         }
+
+        // Fails while the registry has asked for a pause in pulls.
         self.registries.check_wait(public)?;
         let name = public.image.split('@').next().unwrap_or_default();
         Ok(Source { image: format!("{name}@{digest}"), login: None })

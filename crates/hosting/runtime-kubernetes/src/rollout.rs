@@ -101,7 +101,9 @@ impl Rollouts {
         result
     }
 
-    /// Reconciles a lease that has all its data. The cluster may make claims only meanwhile, and only if some are new.
+    /// Reconciles a lease, or fails if it has lost a volume. A quota normally bans new claims in its namespace, so that
+    /// the cluster cannot replace a lost volume by an empty one. The ban is lifted only during this call, and only if
+    /// the workload needs a claim that is not recorded yet.
     async fn reconcile_with_data(
         &self,
         workload: &Workload,
@@ -130,12 +132,16 @@ impl Rollouts {
         endpoints: &dyn EndpointUpdater,
     ) -> Result<(), RuntimeError> {
         let (lease, cluster) = (workload.lease, &*self.cluster);
+
+        // Build the objects that the lease should have.
         let mut existing = self.existing_state(workload, &cluster.snapshot(lease)).await?;
         unstarted::remove(cluster, lease).await?;
         let before = cluster.snapshot(lease);
         traffic.add_to(&mut existing, lease);
         apply::create_aliased_services(cluster, &self.config, workload, &before, &mut existing).await?;
         let objects = objects::build(&self.config, &cluster.names, workload, &existing)?;
+
+        // Send them, unless this process has sent the same ones and the cluster still has their controllers.
         let text: Vec<&serde_json::Value> = objects.iter().map(|object| &object.value).collect();
         let text = serde_json::to_vec(&text).map_err(|error| RuntimeError::Refused(error.to_string()))?;
         let fingerprint = self.config.vault.fingerprint(&text);
@@ -157,6 +163,8 @@ impl Rollouts {
             apply::record_manifest_hash(cluster, workload).await?;
             self.applied.lock().insert(lease, fingerprint);
         }
+
+        // Wait for the replicas, and then record the volumes that they have got.
         let rollout = self.wait_for_rollout(workload, &objects, &existing, endpoints).await;
         if let Err(RuntimeError::ImageUnavailable { .. }) = &rollout
             && before.namespaces.is_empty()
@@ -169,7 +177,8 @@ impl Rollouts {
         self.claims.note(lease).await
     }
 
-    /// Takes over the choices of running services, and makes them for new ones.
+    /// Collects what the objects depend on beside the workload, such as each service's image digest and the nodes that
+    /// it avoids. A running service keeps what was chosen for it, so that its pods are not replaced.
     async fn existing_state(
         &self,
         workload: &Workload,
@@ -184,7 +193,7 @@ impl Rollouts {
                 continue;
             }
             let mut avoided = self.inventory.nodes_unfit_for(service.limits.gpu_model).await;
-            // A node that a replica runs on may have its volumes.
+            // A node on which a replica runs is never avoided, since the replica's volumes may be on that node.
             for node in before.pods_of(&service.name).filter_map(|pod| pod.spec.as_ref()?.node_name.as_ref())
             {
                 avoided.remove(node);

@@ -1,5 +1,8 @@
 //! The objects of one owner in a cluster, and the state of leases derived from them. Labels alone say what belongs
 //! to a lease.
+//!
+//! A controller is the Deployment, StatefulSet or Job of a service. A pod is current if its `template` label, a
+//! fingerprint of the pod template, equals the controller's.
 
 mod controller;
 mod terminations;
@@ -42,7 +45,7 @@ pub(crate) struct ClusterSnapshot {
     pub(crate) manifests: BTreeSet<LeaseId>,
     /// How deleted pods ended.
     pub(crate) terminations: TerminationHistory,
-    /// The last steady runs of existing pods.
+    /// For each existing pod, its last run that was long enough to reset the count of crashes.
     pub(crate) steady_runs: SteadyRuns,
 }
 
@@ -82,6 +85,7 @@ impl ClusterSnapshot {
     }
 
     fn service(&self, controller: &Controller<'_>, lease: LeaseId) -> ObservedService {
+        // A failed pod of a Job is its result, and stays a replica. Other failed pods are replaced.
         let pods = self.replicas(lease, controller.service());
         let (failed, running): (Vec<_>, Vec<_>) =
             pods.into_iter().partition(|one| !controller.has_jobs() && has_failed(&one.pod));
@@ -97,6 +101,9 @@ impl ClusterSnapshot {
                 manifest.clone_into(&mut replica.manifest_hash);
             }
         }
+
+        // Pods that were replaced count as restarts of their successor. In a StatefulSet that is the pod of the same
+        // name, and otherwise the newest one that has never exited.
         let failed: Vec<Termination> = failed.iter().map(|one| Termination::from_pod(&one.pod)).collect();
         let history =
             service_history(&self.terminations, lease, controller.service(), controller.template(), &failed);
@@ -126,7 +133,8 @@ impl ClusterSnapshot {
         }
     }
 
-    /// Stands for a pod that was deleted before its end, as by a drain of its node: its Job makes no other.
+    /// Makes up a failed replica for a Job's pod that was deleted before its end, as by a drain of its node. The Job
+    /// makes no other pod, so the replica would otherwise be missing for ever.
     fn lost_replica(
         &self,
         controller: &Controller<'_>,

@@ -28,7 +28,8 @@ pub(crate) struct Traffic {
     /// The limits that the provider has stated last; `None` until it has stated some. Guards keep their rules until
     /// then.
     policy: Mutex<Option<TrafficPolicy>>,
-    /// What this process has cut or restored. The namespace's annotation has it for the next one.
+    /// Whether each lease is cut, for the leases that this process has cut or restored. After a restart of the
+    /// provider, an annotation on the lease's namespace tells.
     cuts: Mutex<HashMap<LeaseId, bool>>,
 }
 
@@ -74,6 +75,8 @@ impl Traffic {
     /// Cuts or restores a lease's network.
     pub(crate) async fn set_cut(&self, lease: LeaseId, is_cut: bool) -> Result<(), RuntimeError> {
         self.cluster.ensure_reachable().await?;
+
+        // The mark is read from the cache, which may lag. So it is not trusted if this process last did the opposite.
         let before = self.cuts.lock().insert(lease, is_cut);
         if self.is_marked(lease) == is_cut && before != Some(!is_cut) {
             return Ok(());

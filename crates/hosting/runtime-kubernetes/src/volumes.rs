@@ -12,8 +12,9 @@ use crate::objects::VOLUME_GROUP;
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 const IDLE_SCRIPT: &str = "trap exit TERM; while :; do sleep 3600 & wait; done";
 
-/// A workload of the provider's own image that only mounts the persistent volumes of this one. It has the same limits,
-/// so the volumes are made where the real replicas fit, and those replace it as in any update.
+/// A workload that stands in for `workload` during a restore: it runs the provider's own image, and only mounts the
+/// persistent volumes. It has the same limits, so the volumes are made on nodes where the real replicas fit. The real
+/// replicas later replace it as in any update.
 pub(crate) fn stand_in(config: &KubernetesConfig, workload: &Workload) -> Result<Workload, RuntimeError> {
     let Some(image) = &config.probe_image else {
         return Err(RuntimeError::Engine("runtime.kubernetes.probe_image is not set".to_owned()));
@@ -38,8 +39,9 @@ pub(crate) fn stand_in(config: &KubernetesConfig, workload: &Workload) -> Result
     })
 }
 
-/// Here every user of a pod can write to a new volume, through a group that other engines do not give it. So the top
-/// folder of such a volume gets the group's rights for everybody.
+/// Changes a volume's archive so that it stays writable on another engine. On a cluster, every user of a pod can write
+/// to a new volume through the group `VOLUME_GROUP`, which containers on other engines do not have. So if the top
+/// folder belongs to root and that group, everybody gets the group's rights to it.
 pub(crate) fn portable(volume: ByteStream) -> ByteStream {
     archive::rewrite_as(archive::Form::Part, volume, |mut entry, builder| {
         let header = &mut entry.header;

@@ -150,6 +150,8 @@ fn rewrite_entries(
     if form == Form::Whole {
         return builder.into_inner()?.flush();
     }
+
+    // A part must lack the closing zeros, so the output is shut before the builder is dropped.
     let flushed = builder.get_mut().flush();
     is_broken.set(true);
     // A `tar` that could not read a file says so only after the end of its archive.

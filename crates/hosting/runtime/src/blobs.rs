@@ -3,6 +3,8 @@
 //!
 //! The files are the whole state. `WALLET/DIGEST.part` has the first bytes of a blob, and loses its extension once it
 //! is verified. A file's time of modification is its last use. Any file may be deleted at any time.
+//!
+//! A wallet is a tenant's escrow account.
 
 mod eviction;
 mod reader;
@@ -93,7 +95,7 @@ impl BlobStore {
         Ok(blocking(move || space.trim()).await?)
     }
 
-    /// How much of a blob the wallet has sent. That counts as its use.
+    /// How much of a blob the wallet has sent. Asking counts as a use of the blob, which delays its eviction.
     pub fn state(&self, wallet: WalletId, digest: BlobDigest) -> Result<Stored, BlobError> {
         let path = self.path(wallet, digest);
         if let Some(whole) = open_and_touch(&path)? {
@@ -200,14 +202,21 @@ impl Arriving {
             let folder = part.parent().expect("a blob is in its wallet's folder");
             fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
         }
+
+        // Another writer may be ahead: the first `known_bytes` from `position` on are stored already. A position beyond
+        // the file's end would leave a gap, as after an eviction.
         let mut file = File::options().read(true).append(true).create(true).open(&part)?;
         let stored_bytes = file.metadata()?.len();
         let known_bytes = stored_bytes.checked_sub(position).ok_or(BlobError::Missing(self.digest))?;
+
+        // The hash has to cover exactly the stored bytes. It does not yet when an upload is resumed.
         if stored_bytes != self.hashed_bytes {
             let mut hasher = IoWrapper(Sha256::new());
             self.hashed_bytes = io::copy(&mut file, &mut hasher)?;
             self.hasher = hasher.0;
         }
+
+        // Append the rest of the piece.
         let new = usize::try_from(known_bytes).ok().and_then(|known| piece.get(known..)).unwrap_or_default();
         self.reserve(&part, new.len() as u64)?;
         file.write_all(new)?;

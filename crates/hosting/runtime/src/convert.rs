@@ -19,6 +19,8 @@ impl Workload {
     #[must_use]
     pub fn from_manifest(lease: LeaseId, manifest_hash: impl Into<String>, manifest: &LeaseManifest) -> Self {
         let services = manifest.services.iter();
+
+        // Only manifests after the first version get the variables that size thread pools.
         let thread_counts = manifest.version > LeaseManifest::VERSION;
         let services =
             services.map(|from| Service { thread_counts, ..service(from, gpu_model(manifest)) }).collect();

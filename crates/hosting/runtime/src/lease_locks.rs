@@ -51,7 +51,8 @@ impl LeaseLocks {
 
     /// Drops the lock of a lease, unless it is in use.
     pub fn forget(&self, lease: LeaseId) {
-        // Tasks that wait for the lock hold a reference to it.
+        // The map has one reference to the lock, and the caller, which holds the lock, has another. Any further one
+        // belongs to a task that waits for it.
         self.locks.lock().retain(|id, own| *id != lease || Arc::strong_count(own) > 2);
     }
 }

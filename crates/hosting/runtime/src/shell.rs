@@ -38,6 +38,7 @@ pub trait ReplicaShell: Send + Sync {
     async fn start(&self, command: Vec<String>) -> Result<ExecSession, RuntimeError>;
 
     /// Bytes that the replica may add below a folder, if it has a limit that its file system does not show.
+    /// `real_folder` is the folder's path in the replica, with all symbolic links resolved.
     ///
     /// # Errors
     /// When the engine does not answer.

@@ -25,8 +25,10 @@ const EXTRACT_SCRIPT: &str = r#"[ -d "$1" ] || exit 44; exec tar -xf - -C "$1""#
 /// root.
 const IN_PLACE_SCRIPT: &str = r#"[ -d "$1" ] || exit 44; umask 0; exec tar -xof - -C "$1""#;
 const ARCHIVE_SCRIPT: &str = r#"p=${1%/}; [ -e "${p:-/}" ] || exit 44; d=${p%/*}; n=${p##*/}; exec tar -cf - -C "${d:-/}" -- "${n:-.}""#;
-/// The beginning of the script that ends a copy; a call of `move` or `discard` for each folder follows. Staging folders
-/// of another process are left by a provider that was killed.
+/// The beginning of the script that ends a copy; a call of `move` or `discard` for each folder follows. `$1` is the
+/// name of this copy's staging folders, `$2` is [`OWN_PREFIX`], and `$3` is the copy's target. Both calls also remove
+/// staging folders with another prefix, which a provider that was killed has left. They keep those of other copies of
+/// this process, which may still run.
 const FINISH_SCRIPT: &str = r#"
 stage=$1 own=$2 code=0
 cd "$3" || exit 44
@@ -129,6 +131,8 @@ async fn unpack(
         shared.lock().stage(&mut entry)?;
         entry.append_to(builder)
     });
+
+    // Unpack into the staging folders. Then move the files into place, or discard them after a failure.
     let unpacked = shell::run_with_input(shell, EXTRACT_SCRIPT, &[path], staged).await;
     let unpacked = unpacked.and_then(|finished| finished.check(path));
     let script = staging.lock().finish_script(if unpacked.is_ok() { "move" } else { "discard" });

@@ -16,8 +16,8 @@ pub const BLOCK_BYTES: u64 = 1 << 20;
 const IS_FOLDER: i64 = 45;
 const IS_SHORTER: i64 = 46;
 
-/// Removes what other uploads to this destination have left. Prints the bytes received, size and time of the
-/// destination, the free space and the folder's real path.
+/// Removes what other uploads to this destination have left. Prints four lines: the bytes received, size and time of
+/// the destination, the free KiB, and the folder's real path. Its arguments are those of [`Upload::names`].
 const STATE_SCRIPT: &str = r#"
 for program in stat dd chmod chown touch mv rm df; do command -v "$program" > /dev/null || exit 127; done
 cd "$1" 2> /dev/null || exit 44
@@ -29,6 +29,8 @@ stat -c '%s %Y' "./$2" 2> /dev/null || echo
 df -kP . 2> /dev/null | { read -r _; read -r _ _ _ free _; echo "$free"; }
 pwd -P
 "#;
+/// Writes its input into the partial file, from MiB number `blocks` on. If the file then has its full size, it gets its
+/// owner, time and mode, and replaces the destination.
 const WRITE_SCRIPT: &str = r#"
 name=$2 part=$3 blocks=$4 size=$5 mode=$6 modified=$7 owner=$8
 cd "$1" 2> /dev/null || exit 44

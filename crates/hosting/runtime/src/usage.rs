@@ -10,8 +10,9 @@ pub const MAX_MEASURED_REPLICAS: usize = 64;
 /// Timeout for a measuring script, since a replica may be too busy to run it.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Prints lines of a key and numbers, from cgroups of version 1 or 2. Only `df`, for the arguments, starts a process;
-/// a shell that cannot ends there.
+/// Prints lines of a key and numbers, from cgroups of version 1 or 2, and then `df` of each argument. Up to `(:)` it
+/// starts no process, so those values are printed even in a replica at its limit of processes. `(:)` tries a fork, and
+/// a shell that cannot fork ends there with an error.
 const USAGE_SCRIPT: &str = r#"
 value() { [ -r "$2" ] && read -r number < "$2" && echo "$1 $number"; }
 field() { [ -r "$2" ] && while read -r key number; do [ "$key" != "$3" ] || echo "$1 $number"; done < "$2"; }

@@ -1,5 +1,7 @@
 //! Encrypts manifests, which contain secrets, before the engine stores them: ChaCha20-Poly1305 (RFC 8439) under
 //! the provider's key. The ciphertext is bound to chain, registry and lease, so that manifests cannot be swapped.
+//!
+//! This vault is the provider's set of keys. It has nothing to do with the vaults in which tenants store files.
 
 use alloy::primitives::keccak256;
 use chacha20poly1305::aead::{Aead, Generate as _, KeyInit, Payload};

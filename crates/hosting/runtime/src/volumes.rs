@@ -1,6 +1,7 @@
 //! Persistent volumes as tar archives that keep owners, modes and times.
 //!
-//! A snapshot is one archive, with a folder `SERVICE/REPLICA/VOLUME` for each volume.
+//! A snapshot is one archive, with a folder `SERVICE/REPLICA/VOLUME` for each volume. The entries of one such folder
+//! are that volume's *part* of the snapshot.
 
 #[cfg(test)]
 mod tests;
@@ -71,7 +72,7 @@ impl PersistentVolume {
         Path::new(&self.volume.path).file_name().unwrap_or_default().into()
     }
 
-    /// Makes its part of a snapshot an archive of its own, with this top folder.
+    /// Turns the volume's part of a snapshot into a complete archive, whose entries lie in the folder `top`.
     pub fn archive_below(&self, top: impl Into<PathBuf>, part: ByteStream) -> ByteStream {
         let max_bytes = (u64::from(self.volume.size_mib) << 20) * MAX_ARCHIVE_MULTIPLE;
         shell_copy::at_most(with_end(moved(part, self.folder().into(), top.into())), max_bytes)

@@ -131,7 +131,8 @@ pub struct Service {
     /// Whether it reaches nothing outside its lease.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sealed: bool,
-    /// The millicores that it may use while they are idle. Only those of its limits are reserved for it.
+    /// The millicores that a replica may use while the machine's processors are idle. Only
+    /// [`ServiceLimits::cpu_millis`] are reserved for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub burst_cpu_millis: Option<u32>,
 }
@@ -204,8 +205,9 @@ impl Service {
         ComposeBehaviour::of(&self.env)
     }
 
-    /// Variables that tell a process the size of its replica, but for those that the manifest or, by `is_in_image`,
-    /// the image sets. Numeric libraries fall back on `OMP_NUM_THREADS`, so none gets its own if that is set.
+    /// Variables that tell a process the size of its replica. Those that the manifest or the image sets are left out;
+    /// `is_in_image` says whether the image sets a name. Numeric libraries fall back on `OMP_NUM_THREADS`, so if the
+    /// tenant has set that, their own variables are left out too and do not override it.
     #[must_use]
     pub fn default_env(&self, is_in_image: impl Fn(&str) -> bool) -> Vec<(&'static str, String)> {
         let is_set = |name: &str| self.env.contains_key(name) || is_in_image(name);

@@ -1,6 +1,6 @@
 //! Chains of iptables that limit a lease's traffic, or cut it off.
 //!
-//! They are in the mangle table. Container engines rewrite the filter table, and let packets pass meanwhile. The
+//! They are in the mangle table, because container engines rewrite the filter table and let packets pass meanwhile. The
 //! kernel is the only state: each change begins with a listing, so deleted rules come back.
 
 mod chains;

@@ -1,4 +1,5 @@
-//! What a provider tells the guard on a node of its cluster.
+//! What a provider tells the guard on a node of its cluster. A guard is the process on each node that sets the
+//! firewall's limits for leases, and records their connections.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;

@@ -15,11 +15,12 @@ const BLOCK_BYTES: usize = 512;
 
 pub(super) type Archive = BoxStream<'static, io::Result<Bytes>>;
 
-/// A layer with a salt in front of it, in a header that the engine ignores when it unpacks.
+/// A layer with a salt in front of it, in a tar header that the engine ignores when it unpacks. The salt is a secret
+/// for each wallet, so nobody else can work out the layer's digest and get its files by naming that digest.
 pub(super) struct SaltedLayer {
     /// The digest of the blob as it was read now.
     pub(super) blob_digest: BlobDigest,
-    /// The digest by which the engine knows it.
+    /// The digest of the salt's header and the blob together, by which the engine knows the layer.
     pub(super) digest: BlobDigest,
     salt_header: Vec<u8>,
     blob: File,
@@ -27,7 +28,7 @@ pub(super) struct SaltedLayer {
 }
 
 impl SaltedLayer {
-    /// Reads the whole blob.
+    /// Reads the whole blob to compute both digests, which blocks the thread.
     pub(super) fn new(mut blob: File, salt: &str) -> io::Result<Self> {
         // The record begins with its own length, which the hash makes a constant.
         let record = format!("76 comment={}\n", hex::encode(Sha256::digest(salt)));

@@ -60,7 +60,7 @@ impl Upload {
     }
 }
 
-/// The blobs of an image, which no eviction can take away any more.
+/// The blobs of an image as open files, which stay readable even if the store evicts the blobs.
 pub(crate) struct OpenImage {
     config: ImageConfig,
     layers: Vec<File>,
@@ -89,6 +89,7 @@ impl UploadedImages {
         )
     }
 
+    /// A value that only this provider can compute, and that differs for each wallet and purpose.
     fn secret(&self, wallet: WalletId, purpose: &str) -> String {
         self.vault.fingerprint(format!("upload {} {wallet} {purpose}", self.vault.owner()).as_bytes())
     }

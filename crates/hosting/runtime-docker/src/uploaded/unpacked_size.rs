@@ -1,7 +1,8 @@
 //! Works out from a layer's headers how much disk space it takes when it is unpacked.
 //!
-//! The engine reads layers with Go's `archive/tar`. An archive that it could read otherwise than this module is
-//! refused. The iterator of the crate `tar` would not do: it reads extended headers of any size into memory.
+//! The engine reads layers with Go's `archive/tar`. If Go could find other entries in an archive than this module does,
+//! the size would be wrong, so such an archive is refused. The iterator of the crate `tar` would not do: it reads
+//! extended headers of any size into memory.
 
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 
@@ -61,7 +62,8 @@ pub(crate) fn unpacked_bytes(mut layer: impl Read + Seek) -> io::Result<u64> {
     Ok(total_bytes.max(archive_bytes))
 }
 
-/// Refuses an entry after which the engine could look for the next header elsewhere.
+/// Refuses an entry after which the engine could look for the next header elsewhere than this module. `own_size` is the
+/// size in the entry's own header, and `size` is the one that counts after an extended header has overridden it.
 fn check_entry(kind: EntryType, path: &[u8], size: u64, own_size: u64) -> io::Result<()> {
     match kind {
         EntryType::GNUSparse => Err(refused(SPARSE_FILE)),

@@ -1,4 +1,7 @@
 //! An ext4 file system of limited size in a file, mounted by loop device.
+//!
+//! The file is the volume's image, `<name>.img`, which is mounted at `<name>`. The container gets only the subdirectory
+//! `data`. That does not exist while the volume is unmounted, so the engine then refuses to start the container.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -64,7 +67,8 @@ pub(super) async fn prepare_volume(
         return Ok(mount.join("data"));
     }
     unmount(&mount).await?;
-    // A copy of a mounted volume has its files here too. After a reboot the engine would start the container on them.
+    // If the data folder was copied while the volume was mounted, the bare mount point has a copy of `data`. Move it
+    // aside, or after a reboot the engine would start the container on that copy instead of on the volume.
     fs::rename(mount.join("data"), mount.join("copied")).ok();
     if let Err(error) = run("mount", &["-o", options], &[&image, &mount]).await
         // `mount` survives when this process is killed, and may have finished meanwhile.

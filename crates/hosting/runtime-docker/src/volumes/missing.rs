@@ -50,8 +50,8 @@ impl Volumes {
         self.problem_of(&self.folder.records.read(None).await?).await
     }
 
-    /// As [`Volumes::problem`]. It also marks the folder, and writes the records that were pruned or that an earlier
-    /// release did not know.
+    /// As [`Volumes::problem`], but first repairs the bookkeeping. It marks the data folder as this provider's, and
+    /// writes each record that a volume lacks, as after `docker system prune` or for a volume from an earlier release.
     pub(crate) async fn take_stock(&self) -> Result<Option<Problem>, RuntimeError> {
         let _no_removal = self.removals.write().await;
         let recorded = self.folder.records.read(None).await?;
@@ -69,6 +69,7 @@ impl Volumes {
         self.folder.records.remove_where(volume.lease, |known| known == volume).await
     }
 
+    /// Gives each known volume both of its records: the one in the engine, and the file.
     async fn complete(&self, recorded: &Recorded) -> Result<(), RuntimeError> {
         self.folder.open().await?;
         for volume in recorded.all() {

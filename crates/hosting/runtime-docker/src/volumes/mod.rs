@@ -57,7 +57,8 @@ fn has_name(path: &Path, name: &str) -> bool {
     path.file_name().is_some_and(|file| file == name)
 }
 
-/// Whether a mount is a volume that only the image declares, and that counts against the writable layer's limit.
+/// Whether a mount is a volume that only the image declares, and that counts against the writable layer's limit. With
+/// root, the manifest's volumes are bind mounts or tmpfs, so only the image's volumes have a name in the engine.
 pub(crate) fn is_declared_by_image(mount: &MountPoint) -> bool {
     can_mount() && mount.name.as_ref().is_some_and(|name| !name.is_empty())
 }
@@ -69,8 +70,8 @@ pub(crate) struct Volumes {
     image_files: ImageFiles,
     pub(crate) folder: Arc<DataFolder>,
     dir: PathBuf,
-    /// Removals of records share this lock. A look at all records takes it alone, so that it misses no volume that
-    /// is just being removed.
+    /// A removal of records holds this lock for reading, and a check of all records holds it for writing. Otherwise the
+    /// check could read a volume's record just before the volume is removed, and report the volume as lost.
     removals: RwLock<()>,
 }
 

@@ -39,7 +39,8 @@ impl VolumeTrial {
         Self { memory, last: Mutex::default() }
     }
 
-    /// Why this machine can make no volumes. Without root, the engine makes them, and nothing is tried.
+    /// Why this machine cannot make volumes, or `None` if it can. Without root the engine makes them, and nothing is
+    /// tried.
     pub(crate) async fn failure(&self) -> Option<String> {
         let trials = self.memory.shared().ok().filter(|_| can_mount())?.join("trial-volumes");
         let mut last = self.last.lock().await;

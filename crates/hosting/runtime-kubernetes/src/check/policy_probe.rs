@@ -75,6 +75,8 @@ impl PolicyProbe {
     async fn probe_policies(&self, namespace: &str, image: &str) -> Result<bool, RuntimeError> {
         let client = self.cluster.api.client().await?;
         let namespaces: Api<Namespace> = Api::all(client.clone());
+
+        // Start from an empty namespace.
         let gone = Instant::now();
         while api_call(namespaces.get_metadata_opt(namespace)).await?.is_some() {
             // Left by an interrupted test.
@@ -91,6 +93,8 @@ impl PolicyProbe {
                 .create(&PostParams::default(), &serde_json::from_value(value).map_err(invalid_object)?),
         )
         .await?;
+
+        // Without a policy, the caller must reach the server. Otherwise a failure later would prove nothing.
         let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
         for (name, script) in [
             ("server", format!("while true; do echo hello | nc -l -p {PORT}; done")),
@@ -110,6 +114,8 @@ impl PolicyProbe {
             }
             sleep(POLL_INTERVAL).await;
         }
+
+        // Deny all traffic, and wait until the caller no longer gets through.
         let policies: Api<NetworkPolicy> = Api::namespaced(client, namespace);
         let spec = json!({"spec": {"podSelector": {}, "policyTypes": ["Ingress", "Egress"]}});
         apply_object(&policies, "nothing", spec).await?;

@@ -41,7 +41,8 @@ enum Card {
     None,
     /// From the device plugin, as a tenant's pod does.
     Requested,
-    /// From NVIDIA's runtime alone, since pods hold all cards. It loads the driver's libraries in the same way.
+    /// Through an environment variable that NVIDIA's runtime reads, for when other pods hold all cards and the device
+    /// plugin has none to give. The runtime loads the driver's libraries as it does for a tenant's pod.
     Borrowed,
 }
 
@@ -143,7 +144,8 @@ impl Trials {
         }
         let container = &mut spec["containers"][0];
         container["imagePullPolicy"] = json!("IfNotPresent");
-        // Leases may have all of the node, and a sandbox needs memory of its own.
+        // The pod requests nothing, since leases may have taken all of the node. Its memory limit leaves room for a
+        // sandbox, which needs memory of its own.
         container["resources"]["requests"] = json!({"cpu": "0", "memory": "0", "ephemeral-storage": "0"});
         container["resources"]["limits"]["memory"] = json!("256Mi");
         match card {

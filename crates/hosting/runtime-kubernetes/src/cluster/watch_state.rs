@@ -1,5 +1,8 @@
 //! Whether the cache can be used, and notifications of its changes. While a watch is broken or the API server does
 //! not answer, the cache is unavailable.
+//!
+//! An epoch is one run of all watches. When the connections or the cluster change, the watches start again in a new
+//! epoch, and a status that a watch of the old epoch still reports is ignored.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;

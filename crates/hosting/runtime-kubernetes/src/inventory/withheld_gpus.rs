@@ -1,4 +1,5 @@
-//! Decides whether what a node counts as GPUs may be sold: whole cards, behind a toolkit without a known escape.
+//! Decides whether what a node counts as GPUs may be sold. They must be whole cards, and the node's version of NVIDIA's
+//! container toolkit must have no known way to escape from a container.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +55,7 @@ fn means_sharing(label: &str, value: &str) -> bool {
 /// The version of NVIDIA's container toolkit, if this is the pod by which the GPU Operator installs it on `node`.
 pub(super) fn toolkit_version<'a>(pod: &'a Pod, node: &str) -> Option<&'a str> {
     let spec = pod.spec.as_ref().filter(|spec| spec.node_name.as_deref() == Some(node))?;
-    // A tenant of another provider on this cluster can run any image.
+    // A lease's pod proves nothing: a tenant of another provider on this cluster can run an image of any name.
     if crate::names::lease_of(&pod.metadata).is_some() {
         return None;
     }

@@ -20,7 +20,8 @@ use crate::names::{dns_name, key, service_label};
 const DNS: u16 = 53;
 /// The policies that allow traffic across the lease's border.
 pub(crate) const OUTSIDE_POLICIES: [&str; 3] = ["names", "internet", "router"];
-/// The annotation of a lease whose network is cut. Its outside policies select pods with such a label, which none has.
+/// The annotation on the namespace of a lease whose network is cut. The lease's [`OUTSIDE_POLICIES`] then select only
+/// pods with a label of this name. No pod has that label, so they allow nothing.
 pub(crate) const CUT: &str = "cut";
 
 /// The policies of the lease and of each of its services.

@@ -95,7 +95,9 @@ pub(crate) fn template_label(vault: &Vault, base: &str, stamp: Option<&str>) -> 
     stamp.map_or_else(|| base.to_owned(), |stamp| vault.fingerprint(format!("{base} {stamp}").as_bytes()))
 }
 
-/// Sets the template's `template` label; returns the value that it has without restarts.
+/// Labels the pod template with a fingerprint of its content and of the last requested restart. This `template` label
+/// tells current pods from those before an update or a restart. Returns the fingerprint of the content alone, the
+/// "base", from which a later restart derives its label.
 pub(super) fn label_template(
     context: &Context<'_>,
     service: &Service,
@@ -217,10 +219,12 @@ fn container(context: &Context<'_>, service: &Service) -> Container {
     }
 }
 
-/// Variables beside the manifest's. Those of the image are not known here, so they are replaced.
+/// The variables that the provider adds to the manifest's. The image's own variables are not known here, so these
+/// override any of the same name.
 fn own_env(context: &Context<'_>, service: &Service) -> Vec<EnvVar> {
-    // Hides the node's GPUs, whatever the image sets. In a pod with NVIDIA's cards, the device plugin or its CDI
-    // specification replaces the image's value, and a value from here would replace theirs.
+    // The value `void` hides the node's NVIDIA cards, whatever the image sets. A pod that rents such cards must not get
+    // it: the device plugin or its CDI specification sets the variable to the pod's cards, and a value from here would
+    // override that.
     let has_other_cards =
         !context.config.gpu_resource.starts_with("nvidia.com/") && context.has_new_template(service);
     let no_gpus = (service.limits.gpus == 0 || has_other_cards).then(|| (VISIBLE_GPUS, "void".to_owned()));
@@ -241,7 +245,7 @@ fn pull_policy(service: &Service, image: &str) -> &'static str {
 }
 
 /// The resource requests and limits of a service's container. Requests equal limits, so that no lease can use resources
-/// that another one pays for. A burst takes idle time only.
+/// that another one pays for. Only the CPU limit may be higher: such a burst takes idle processor time only.
 fn resources(context: &Context<'_>, service: &Service) -> ResourceRequirements {
     let limits = &service.limits;
     let mut all = Resources::from([
@@ -255,7 +259,8 @@ fn resources(context: &Context<'_>, service: &Service) -> ResourceRequirements {
     let mut requests = all.clone();
     all.insert("cpu".to_owned(), quantity(format!("{}m", service.max_cpu_millis())));
     if service.background {
-        // The request determines its share of busy processors, and would keep other pods off the node.
+        // A background service gives way to leases. A CPU request would give it a share of busy processors, and would
+        // keep other pods off the node.
         requests.insert("cpu".to_owned(), quantity("0"));
     }
     ResourceRequirements { limits: Some(all), requests: Some(requests), ..ResourceRequirements::default() }

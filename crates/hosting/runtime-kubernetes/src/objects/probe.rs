@@ -8,8 +8,8 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 const REQUEST_TIMEOUT_SECONDS: i32 = 5;
 
 /// The startup probe of a service's container. A startup probe ends with its first success, so it does not disturb a
-/// running service. The kubelet kills a container that fails it, which only a service with a liveness probe has asked
-/// for.
+/// running service. The kubelet kills a container that uses up the probe's attempts. Only a service with a liveness
+/// probe has asked to be killed, so all others get unlimited attempts.
 pub(super) fn startup_probe(service: &Service) -> Option<Probe> {
     let ready = service.ready.as_ref().filter(|_| service.live.is_some());
     // There is at most one attempt a second.
@@ -30,8 +30,8 @@ pub(super) fn liveness_probe(service: &Service) -> Option<Probe> {
     })
 }
 
-/// The readiness probe, only for services that earlier releases have started: the API server does not let a probe be
-/// removed.
+/// The check that a replica is ready, on which the startup probe is built. Only services that an earlier release has
+/// started keep it as a readiness probe, since the API server does not let a probe be removed.
 pub(super) fn readiness_probe(service: &Service) -> Option<Probe> {
     let every_second = Probe { period_seconds: Some(1), failure_threshold: Some(3), ..Probe::default() };
     if let Some(http) = service.http_probe() {

@@ -1,6 +1,7 @@
 //! Replicas that run once and have persistent volumes. A StatefulSet would restart them, and the pods of one Job cannot
-//! have a claim each. So each replica gets a Job and claims of its own. A StatefulSet without replicas describes the
-//! service as it does others with volumes, also after the Jobs are gone.
+//! have a claim each. So each replica gets a Job and claims of its own. The service also gets a StatefulSet with zero
+//! replicas, whose annotation `jobs` has the real number. That makes no pods. It only records the service's template
+//! and volumes like those of any other service, and stays after the Jobs are gone.
 
 use std::collections::BTreeMap;
 

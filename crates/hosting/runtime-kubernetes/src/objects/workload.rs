@@ -32,6 +32,10 @@ pub(super) fn objects(context: &Context<'_>, service: &Service) -> Result<Vec<Ob
         spec.restart_policy = Some(if restart_on_failure { "OnFailure" } else { "Never" }.to_owned());
     }
     let base = label_template(context, service, &mut template)?;
+
+    // Later updates and restarts read from these annotations how the controller was made. `base` is the pod template's
+    // fingerprint without restarts. A controller that an earlier release has started lacks `defaults` or
+    // `new-template`, or has `false` there, and keeps its older pod template until the manifest changes.
     let metadata = ObjectMeta {
         annotations: Some(BTreeMap::from([
             (key("manifest"), context.workload.manifest_hash.clone()),

@@ -43,7 +43,8 @@ impl ClaimBans {
         self.catch_up(lease).await;
     }
 
-    /// Forbids new claims unless this process has decided already. An earlier one may have left no ban.
+    /// Forbids new claims, unless this process has imposed or lifted the lease's ban already. An earlier process may
+    /// have ended while the ban was lifted.
     pub(super) async fn catch_up(&self, lease: LeaseId) {
         let mut decided = self.decided.lock().await;
         if decided.contains(&lease) {

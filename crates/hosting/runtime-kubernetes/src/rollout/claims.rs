@@ -75,6 +75,7 @@ impl VolumeClaims<'_> {
         let larger =
             self.next.iter().filter(|(name, size)| current.get(*name).is_some_and(|current| current < *size));
         for (number, (volume, size)) in larger.enumerate() {
+            // Before the first volume grows, the lease's quota has to allow the new sizes.
             if let (0, Some(quota)) = (number, quota) {
                 self.cluster.api.apply(quota).await?;
             }

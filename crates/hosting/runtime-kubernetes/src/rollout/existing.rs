@@ -1,4 +1,7 @@
 //! What an update takes over from the objects that exist.
+//!
+//! Any change of a pod template replaces the service's pods. So what was chosen when the service started, also by an
+//! earlier release, is read back from its controller and used again.
 
 use iono_image_registry::OwnAccess;
 use iono_runtime::{Credentials, PullPolicy, Workload};
@@ -22,6 +25,9 @@ pub(super) fn existing_state(
         if controller.has_readiness_probe() {
             existing.readiness_probes.insert(controller.service().to_owned());
         }
+
+        // These choices last only while the manifest is the same. A controller from an earlier release lacks the
+        // annotations `defaults` or `new-template`, and keeps the pod template that it had then.
         if annotation(controller.metadata, "manifest") == Some(&workload.manifest_hash) {
             if annotation(controller.metadata, "defaults") != Some("true") {
                 existing.without_defaults.insert(controller.service().to_owned());
@@ -39,7 +45,8 @@ pub(super) fn existing_state(
         else {
             continue;
         };
-        // Services, and with them their IP addresses, exist as long as the lease.
+        // A service whose name is no DNS name is reached through a host alias. The address in the alias stays valid,
+        // since Service objects exist as long as the lease.
         for alias in controller.pod_spec().and_then(|pod| pod.host_aliases.as_ref()).into_iter().flatten() {
             for name in alias.hostnames.iter().flatten() {
                 if workload.services.iter().any(|service| service.name == *name && !service.ports.is_empty())
@@ -48,7 +55,9 @@ pub(super) fn existing_state(
                 }
             }
         }
-        // A new manifest looks up the tag's digest again if its policy says so, or if a login would pull by tag.
+        // The service keeps its pinned image. But a new manifest looks up the tag's digest again if its policy says so,
+        // or if the tenant's login would otherwise pull by tag, which leaves a private image on the node under that
+        // tag.
         let logs_in_for_tag =
             service.credentials.is_some() && controller.image().is_some_and(|image| !image.contains('@'));
         let asks_anew = (service.pull == PullPolicy::Always || logs_in_for_tag)
@@ -56,7 +65,8 @@ pub(super) fn existing_state(
         let is_same = annotation(controller.metadata, "image") == Some(&service.image);
         if let (true, Some(image)) = (is_same && !asks_anew, controller.image()) {
             existing.images.insert(service.name.clone(), image.to_owned());
-            // Only the Secret shows that the image was found to be public. A tenant can name any digest.
+            // The provider's own login may pull public images only. The service has the Secret with that login only if
+            // its image was found to be public. A digest in the image's name proves nothing: a tenant can name any.
             if controller.secrets().contains(own_login_secret(service).as_str())
                 && let Some(login) = own_login_for(image, own)
             {

@@ -158,6 +158,8 @@ pub(super) async fn explain_failed_pull(
     let named = tenants_source(service, existing).image;
     let pulled = existing.images.get(&service.name).unwrap_or(&named);
     let own_login = existing.own_logins.get(&service.name);
+
+    // The pull went through the provider's mirror or login. The next choice avoids that source.
     if *pulled != named || own_login.is_some() {
         registries.avoid(&Source { image: pulled.clone(), login: own_login.cloned() });
         return registries.unavailable(&Source::of(service), message);

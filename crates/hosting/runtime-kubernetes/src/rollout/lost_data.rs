@@ -28,7 +28,8 @@ impl Rollouts {
         let mut lost = Vec::new();
         for lease in self.cluster.cache.snapshot(None).manifests {
             let of_lease = self.claims.watch(lease).await?;
-            // After a loss, the owner lifts the ban to restore the claim.
+            // Make sure that a quota bans new claims, so that the cluster cannot replace a deleted one by an empty one.
+            // A lease with a loss is left out: the owner lifts its ban to restore the claim.
             if of_lease.is_empty() && self.claims.has_any(lease) && !self.locks.is_removing(lease) {
                 self.claim_bans.catch_up(lease).instrument(tracing::info_span!("lease", id = lease.0)).await;
             }

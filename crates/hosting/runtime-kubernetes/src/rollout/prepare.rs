@@ -30,6 +30,8 @@ pub(super) async fn prepare_update(
             endpoints.route(lease, name, &[], Duration::from_secs(10)).await;
             continue;
         };
+
+        // Compare the existing controller with `next`, the one that the update will send.
         let next = objects.iter().find(|object| object.service() == Some(name));
         let same_kind = next.is_some_and(|next| next.kind == controller.kind);
         // When a probe is removed from the manifest, the API server keeps an empty one and then refuses the
@@ -43,10 +45,15 @@ pub(super) async fn prepare_update(
         let same_claims = claims == controller.claims();
         let volumes = VolumeClaims { cluster, lease, controller: &controller, next: &claims };
         let traffic = Traffic { cluster, lease, service, endpoints };
+
+        // Volumes grow first, so that a failure interrupts no replica.
         if same_kind && !same_claims {
             let quota = objects.iter().find(|object| object.kind == "ResourceQuota");
             volumes.grow(quota).await?;
         }
+
+        // A controller's kind and its claim templates cannot be changed, and neither can a Job. Such a controller is
+        // deleted here, and the update creates it again.
         let has_jobs = controller.has_jobs() || next.is_some_and(|next| next.annotation("jobs").is_some());
         let same_count = next.and_then(Object::replicas) == Some(controller.replicas.into());
         if !same_kind || !same_claims || loses_probe || (has_jobs && !(same_pods && same_count)) {

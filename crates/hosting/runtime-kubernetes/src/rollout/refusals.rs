@@ -33,8 +33,9 @@ pub(super) async fn check(cluster: &Cluster, lease: LeaseId, service: &Service) 
     judge_trial(service, trial, has_ending_pod)
 }
 
-/// Decides from a trial of a missing replica whether to go on waiting for it. A tenant's old pod that is slow to end
-/// holds up its successor. Without one, the cluster has no reason to wait.
+/// Decides from the dry run of a missing replica whether to go on waiting for it. An old pod that is slow to end holds
+/// up its successor, which is no fault of the cluster. If the dry run succeeds and no pod is ending, the cluster should
+/// have made the replica.
 fn judge_trial(
     service: &Service,
     trial: Result<(), RuntimeError>,

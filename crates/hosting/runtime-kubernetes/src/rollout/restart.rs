@@ -68,6 +68,8 @@ impl Restart<'_> {
         let jobs: Api<Job> = self.cluster.lease_api(self.lease).await?;
         let mut job = api_call(jobs.get(controller.name())).await?;
         self.logs.save_service(self.lease, controller.service()).await;
+
+        // Remove what the cluster has added to the old Job, such as its uid, its selector and the labels for that.
         job.metadata = ObjectMeta {
             name: job.metadata.name,
             namespace: job.metadata.namespace,

@@ -60,9 +60,13 @@ impl ServiceRollout<'_> {
             if self.locks.is_removing(lease) {
                 return Err(not_ready(service, "the lease is being removed".to_owned()));
             }
+
+            // Move the router to the replicas that are ready.
             let rollout = self.state();
             let ready: Vec<Arc<Pod>> = rollout.new.iter().filter(|pod| is_serving(pod)).cloned().collect();
             traffic.shift(&rollout.old, &ready, &mut routed).await?;
+
+            // While replicas are missing, cut short the cluster's own delays.
             let wanted = service.replicas as usize;
             if ready.len() < wanted {
                 stalled::delete_terminated_pods(cluster, lease, &service.name).await?;
@@ -71,6 +75,8 @@ impl ServiceRollout<'_> {
                 stalled::retrigger(cluster, lease, &service.name).await?;
                 retriggered = Instant::now();
             }
+
+            // Stop when the rollout is complete, or when a replica has failed.
             let done = rollout.new.iter().filter(|pod| is_done(service, pod)).count();
             let is_available = ready.iter().all(|pod| !has_routed_gate(pod) || is_true(pod, "Ready"));
             if done == wanted && rollout.new.len() == wanted && !rollout.has_others && is_available {

@@ -67,7 +67,8 @@ pub(super) struct Traffic<'a> {
 
 impl Traffic<'_> {
     /// Routes requests to the new replicas and to as many old ones as are still needed. Then sets their readiness
-    /// gates, so that the cluster counts new replicas and ends old ones.
+    /// gates, so that the cluster counts new replicas and ends old ones. `routed` remembers between calls which
+    /// addresses the router has, so that it is told only of changes.
     pub(super) async fn shift(
         &self,
         old: &[Arc<Pod>],

@@ -1,7 +1,7 @@
 //! Gives pods that could not start a new attempt.
 //!
-//! The kubelet waits up to five minutes between its own attempts, and a Job makes none. After a repair, their old
-//! error would be taken for the tenant's.
+//! The kubelet waits up to five minutes between its own attempts, and a Job makes none. So after the owner has repaired
+//! a node, a pod would still show its old error, and the tenant would be blamed for it.
 
 use std::time::Duration;
 

@@ -68,6 +68,8 @@ impl Commands {
         let namespace = self.cluster.names.namespace(lease);
         let session_id = format!("{:x}-{}", now(), uid_of(&pod));
         let shell = self.has_shell(&namespace, &pod).await?;
+
+        // Wrap the command in scripts: one switches the user, and one sets the session id.
         let request = match &request.user {
             Some(_) if !shell => {
                 return Err(RuntimeError::Refused("another user takes a shell in the image".to_owned()));
@@ -84,6 +86,8 @@ impl Commands {
         } else {
             request.command
         };
+
+        // Start it. If the client leaves before its end, kill every process that has the session id.
         let (session, dropped) = self.start(&namespace, &pod, &command, request.tty).await?;
         if shell {
             let this = Arc::clone(self);

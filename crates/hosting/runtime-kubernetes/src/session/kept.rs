@@ -69,6 +69,8 @@ pub(crate) async fn copy_out(
     let pod = running()
         .ok_or_else(|| RuntimeError::Unreachable("the reader of the volumes has ended".to_owned()))?;
     let archive = shell_copy::copy_out(&PodShell { commands: Arc::clone(commands), pod }, path).await?;
+
+    // The stream owns `reader`, so the pod is deleted only when the stream is dropped.
     Ok(archive.inspect(move |_| _ = &reader).boxed())
 }
 

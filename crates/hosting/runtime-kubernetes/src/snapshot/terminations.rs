@@ -39,7 +39,8 @@ impl Termination {
 
 /// Ended pods by service, the oldest first.
 pub(crate) type TerminationHistory = HashMap<(LeaseId, String), VecDeque<Termination>>;
-/// The last steady run of each existing pod, by pod id.
+/// The last steady run of each existing pod, by pod id. A run is steady if it lasted long enough to reset the count of
+/// crashes.
 pub(crate) type SteadyRuns = HashMap<String, SteadyRun>;
 
 /// All ended pods that were seen.

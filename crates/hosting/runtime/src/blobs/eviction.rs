@@ -26,7 +26,8 @@ struct Share<'a> {
     files: VecDeque<&'a BlobFile>,
 }
 
-/// The files whose removal frees `wanted_bytes`. They free less if the file that is `growing` is the largest share.
+/// The files whose removal frees `wanted_bytes`. `growing` is the file that needs the room, and is never chosen. The
+/// result frees less if that file's wallet has the most bytes and no other file to give up.
 pub(super) fn victims<'a>(
     files: &'a [BlobFile],
     wanted_bytes: u64,

@@ -14,8 +14,8 @@ use sha2::{Digest as _, Sha256};
 use super::{BlobDigest, BlobError, BlobStore, PIECE_BYTES, blocking};
 
 impl BlobStore {
-    /// The bytes of a blob. They end with [`BlobError::Missing`] if it is evicted meanwhile. So they do, in place of
-    /// the last piece, if the disk has damaged it.
+    /// The bytes of a blob. The stream ends with [`BlobError::Missing`] if the blob is evicted meanwhile. If the disk
+    /// has damaged the blob, it is deleted, and the same error comes in place of the last piece.
     pub fn read(
         &self,
         wallet: WalletId,

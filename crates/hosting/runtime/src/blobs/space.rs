@@ -31,7 +31,8 @@ pub struct BlobLimits {
 }
 
 impl BlobLimits {
-    /// The limit when `available_bytes` are free or used by blobs.
+    /// The limit for all blobs together. `available_bytes` are the disk's free bytes plus those that blobs use now.
+    /// Whatever the owner has set, blobs get at most half of what lies above the disk's floor.
     pub(super) fn with_available(self, available_bytes: u64) -> u64 {
         let spare_bytes = available_bytes.saturating_sub(self.disk_floor);
         self.max_bytes.unwrap_or(spare_bytes / DEFAULT_SHARE).min(spare_bytes / 2)
@@ -56,7 +57,7 @@ impl Space {
         Self { dir, limits, count: Mutex::default() }
     }
 
-    /// The bytes that an eviction leaves.
+    /// The bytes that all blobs together can count on: the limit, less the slack that an eviction frees below it.
     pub(super) fn max_bytes(&self) -> io::Result<u64> {
         let count = self.count()?;
         self.limit(&count).map(without_slack)

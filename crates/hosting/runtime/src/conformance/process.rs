@@ -84,7 +84,8 @@ pub async fn a_hung_replica_is_restarted(harness: &dyn Harness) {
     .await;
 }
 
-/// A service with the keys of the second manifest: an init, sizes that follow the lease, and no probes once it runs.
+/// A service gets an init process, thread counts and shared memory that follow its lease, and no probes once it runs.
+/// Its port, its unfinished lines and its usage can be read.
 pub async fn the_process_fits_its_lease(harness: &dyn Harness) {
     with_lease(harness, async |lease| {
         let runtime = harness.runtime();
@@ -112,6 +113,7 @@ pub async fn the_process_fits_its_lease(harness: &dyn Harness) {
         let count_orphans = "ps -o comm | grep -c sleep";
         eventually("no zombies", async || (inside(count_orphans).await == "0\n").then_some(())).await;
 
+        // Its port can be reached. The server adds a line to `/visits` for each connection.
         let mut connection = runtime.connect(lease, "app", None, PORT).await.expect("connected");
         connection.write_all(b"echo").await.expect("written");
         let mut echo = [0; 4];
@@ -119,6 +121,7 @@ pub async fn the_process_fits_its_lease(harness: &dyn Harness) {
         assert_eq!(&echo, b"echo");
         let visits = inside("wc -l < /visits").await;
 
+        // A progress bar shows as an unfinished line.
         let mut lines = runtime.unfinished_lines(lease, None).await.expect("followed");
         inside("printf '\\rbar 3' > /proc/$(pidof -s nc)/fd/2").await;
         let progress =
@@ -135,6 +138,7 @@ pub async fn the_process_fits_its_lease(harness: &dyn Harness) {
         tokio::time::timeout(Duration::from_secs(120), shown).await.expect("the progress bar");
         assert!(!log_text(&*runtime, lease, "app").await.contains("bar 1\n"));
 
+        // Its usage is measured, with a script in place of `nvidia-smi`.
         inside("printf '#!/bin/sh\\necho 35, 1024, 81920\\n' > /bin/nvidia-smi; chmod +x /bin/nvidia-smi")
             .await;
         let usage = runtime.usage(lease).await.expect("measured").remove(0);
@@ -149,6 +153,7 @@ pub async fn the_process_fits_its_lease(harness: &dyn Harness) {
             [(Some(35), 1_024, 81_920)]
         );
 
+        // No probe has connected meanwhile.
         inside("sleep 4").await;
         assert_eq!(count_events(&*runtime, lease, EventKind::Ready).await, 1);
         assert_eq!(inside("wc -l < /visits").await, visits, "probes reach the running service");

@@ -13,7 +13,7 @@ use crate::upload::{BLOCK_BYTES, Upload};
 use crate::volumes::{self, PersistentVolume};
 use crate::{ByteStream, RuntimeError, VolumeKind};
 
-/// These bytes, and then an error unless they are all.
+/// These bytes as a stream. With `is_cut` an error follows them, as when a connection breaks.
 fn pieces(bytes: &[u8], is_cut: bool) -> ByteStream {
     let pieces: Vec<_> = bytes.chunks(1 << 16).map(|piece| Ok(Bytes::copy_from_slice(piece))).collect();
     stream::iter(pieces)
@@ -21,7 +21,8 @@ fn pieces(bytes: &[u8], is_cut: bool) -> ByteStream {
         .boxed()
 }
 
-/// Cut copies leave the old file, and an upload continues. After a stop with its whole log, the volume can still be read.
+/// An interrupted copy leaves the old file, and an interrupted upload can be continued. A stopped service keeps its
+/// last log lines, and its volume can still be read after the rest of the lease is removed.
 pub async fn files_outlive_cuts_and_the_end(harness: &dyn Harness) {
     with_lease(harness, async |lease| {
         let runtime = harness.runtime();

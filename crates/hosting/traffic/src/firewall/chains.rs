@@ -107,7 +107,9 @@ pub struct Chain {
     /// The rules that lead into it, without their target.
     pub(super) sources: Vec<String>,
     pub(super) rules: Vec<String>,
-    /// The comment of its last rule. It has a hash of the others, which iptables lists in a spelling of its own.
+    /// The comment of the chain's last rule, with a hash of all other rules. iptables lists rules in a spelling of its
+    /// own, so this hash, and not their text, shows whether a chain is up to date. The last rule has no target, and its
+    /// counter has the bytes that passed.
     pub(super) seal: String,
 }
 

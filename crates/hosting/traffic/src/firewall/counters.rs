@@ -1,4 +1,5 @@
-//! What the counters of a lease's chains mean.
+//! What the counters of a lease's chains mean. A rule's comment says what it counts: each limit has a rule that drops
+//! packets, and the chain's last rule, its seal, counts what no rule has dropped.
 
 use serde::{Deserialize, Serialize};
 

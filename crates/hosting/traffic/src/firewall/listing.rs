@@ -76,6 +76,8 @@ impl Listing {
         lines.into_iter().map(|line| line + "\n").collect()
     }
 
+    /// Whether the kernel has this chain with the right rules. iptables lists rules in a spelling of its own, so this
+    /// compares their number and the seal: a hash of the rules in the comment of the last one.
     fn has_rules_of(&self, chain: &Chain) -> bool {
         let rules = self.rules_of(&chain.name);
         rules.len() == chain.rules.len() && rules.last().is_some_and(|last| last.comment() == chain.seal)

@@ -77,6 +77,8 @@ fn run(
     failure: &Weak<Failure>,
 ) {
     let mut session = Session { subscription, ..Session::default() };
+
+    // The `Recorder` owns `failure`, so the thread ends when the recorder is dropped.
     while failure.strong_count() > 0 {
         let outcome = match directory.retention() {
             Some(retention) => session.step(folder, directory, retention),

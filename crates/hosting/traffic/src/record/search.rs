@@ -1,4 +1,5 @@
-//! Finds the connections that fit a complaint.
+//! Finds the leases whose recorded connections fit a complaint about abuse, which names a time and perhaps a port or an
+//! address. The record consists of segments: files with the entries of at most an hour each.
 
 use std::collections::HashSet;
 use std::io::{self, ErrorKind};

@@ -1,4 +1,8 @@
 //! The client's side of the control connection, which it re-establishes whenever it ends.
+//!
+//! The client is the light node. Over this connection the gateway asks it for the data connections that carry traffic.
+//! Those name the *epoch*, the gateway's random id of the control connection that they belong to. Pings and pongs carry
+//! how much each side has received, by which the other confirms its traffic counters.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -58,6 +62,8 @@ async fn run_connection(
         Message::Welcome { epoch, session, connections } => (epoch, session, connections),
         other => return Err(unexpected(&other)),
     };
+
+    // `session` is the id of the gateway's traffic counters. A new id means that they begin at zero, so ours do too.
     if traffic_id.replace(session) != Some(session) {
         shared.traffic.send_replace(Arc::default());
     }
@@ -121,6 +127,8 @@ impl Control<'_> {
                 message = link.receive(MAX_MESSAGE) => {
                     let message = message?;
                     unanswered = 0;
+
+                    // Without new traffic since the last ping, the next one can wait for the longer interval.
                     if matches!(message, Message::Pong(_)) && self.traffic.total() == reported {
                         next_ping = Instant::now() + idle;
                     }
