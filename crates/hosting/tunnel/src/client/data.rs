@@ -55,7 +55,8 @@ impl DataConnection {
             let open = match kind {
                 Kind::Open => Open::decode(&payload)?,
 
-                // The previous stream's abort can arrive after that stream has ended here.
+                // The gateway's notice that it accepts no more data of the previous stream can arrive after that stream
+                // has ended here.
                 Kind::End if EndReason::is_late(kind, &payload) => continue,
                 Kind::Goodbye => return Err(TunnelError::Closed),
                 other => return Err(WireError::Unexpected(other).into()),
