@@ -10,7 +10,7 @@ use crate::capacity::{Gpu, MachineOffer, WithheldGpu};
 use crate::config::{Config, Engine};
 use crate::engine;
 
-/// The vendor whose GPUs need an extension of the engine. Those of others are files of devices.
+/// The vendor whose GPUs need an extension of the container engine. Other vendors' GPUs are plain device files.
 const VENDOR_WITH_RUNTIME: &str = "nvidia";
 /// Time limit for requests to the engine.
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(10);

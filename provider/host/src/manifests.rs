@@ -1,5 +1,9 @@
 //! Stores the leases' manifests. The engine keeps them encrypted, so that they survive a restart. A provider
 //! derives the key from its hot key, so that they survive the loss of its disk as well.
+//!
+//! The hot key is the key with which the daemon signs. After the owner has replaced it, the `Vault` (the cipher of the
+//! manifests, not a vault of storage) also has the former keys. A manifest that a former key has sealed, that is
+//! encrypted, is sealed anew with the newest key when it is first read.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -39,8 +43,8 @@ impl ManifestStore {
         }
     }
 
-    /// The secret key of a lease in private networks. A lease whose peers know the public key `announced` keeps that
-    /// one after the hot key was replaced.
+    /// The secret WireGuard key of a lease in private networks. `announced` is the public key that the lease's peers
+    /// know. If it derives from a former hot key, the lease keeps that key pair, so that its peers still reach it.
     #[must_use]
     pub fn network_key(&self, lease: LeaseId, announced: Option<B256>) -> [u8; 32] {
         network_key(&self.vault, lease, announced)

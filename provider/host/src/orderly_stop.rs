@@ -34,7 +34,8 @@ pub struct OrderlyStop {
 }
 
 impl OrderlyStop {
-    /// Waits for `request`. Until [`OrderlyStop::guard`] is called, that begins the shutdown at once.
+    /// Starts a task that waits for `request`. A request that comes before [`OrderlyStop::guard`] is called begins the
+    /// shutdown at once.
     #[must_use]
     pub fn on(request: CancellationToken) -> Self {
         let stop = Self { shutdown: Shutdown::new(), node: Arc::default() };
@@ -149,5 +150,6 @@ fn awaits_confirmation(lease: &Lease, is_won: bool, chain_now: Timestamp) -> boo
     // The facts of a lease are read a moment after its match.
     let Some(facts) = &lease.facts else { return is_won };
     let is_confirmation_mined = lease.sent_in.is_some();
+    // For a pending lease, `end` is the deadline for its confirmation.
     lease.state() == LeaseState::Pending && chain_now <= facts.words.end() && !is_confirmation_mined
 }

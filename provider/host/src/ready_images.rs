@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often an image is looked for again, since the owner or a kubelet may have removed it.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(600);
 
-/// The features that name the images which are there.
+/// The ready images that have been pulled, as features: the strings by which a host tells tenants what it offers.
 #[must_use]
 pub fn features(view: &View) -> Vec<String> {
     let present = view

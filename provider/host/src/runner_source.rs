@@ -11,7 +11,7 @@ use crate::config::{Config, Engine};
 pub(crate) const CHALLENGE_RUNNER: &str = "slark-runner";
 /// File name of the program that runs functions.
 pub(crate) const FUNCTION_RUNNER: &str = "function-runner";
-/// The image that stands for the provider's `function-runner` in a sealed manifest.
+/// The placeholder by which a manifest names the provider's own `function-runner` as its image.
 pub const FUNCTION_RUNNER_IMAGE: &str = "ionosphere/function-runner:48";
 
 /// Where a program or its image comes from.

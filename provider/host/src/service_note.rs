@@ -1,7 +1,9 @@
-//! The note that a running daemon keeps beside the volumes, by which it recognises a copy that `detach` did not make.
+//! A timestamp that a running daemon keeps writing into a file beside the volumes. By it the daemon recognises volumes
+//! that were restored from a backup, even if that backup was made without the command `detach`.
 //!
-//! The store has the time of the last note with each lease. So volumes whose note is older have gone back in time. If the
-//! store has gone back with them, as in the image of a whole machine, the chain shows bids that the store lacks.
+//! With each lease, the store has the time of the last note. If the note beside the volumes is older than that, the
+//! volumes are an old copy. If the store was restored together with them, as in the image of a whole machine, the two
+//! times agree. The restore is then recognised by bids on the chain that the store lacks.
 
 use std::fs;
 use std::io::{self, ErrorKind};

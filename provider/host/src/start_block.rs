@@ -66,6 +66,7 @@ pub async fn find(
             return Ok(None);
         }
     };
+    // Record whether this host ever had a lease, and adopt those that still need work.
     leases.retain(|(_, words)| host_id.includes(HostId::of(words)));
     if !leases.is_empty() {
         store.change(&[Change::put(DAEMON_NAMESPACE, EARLIER_LEASES, &true)?]).await?;

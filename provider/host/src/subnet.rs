@@ -229,7 +229,8 @@ pub enum GatewayMessage {
         /// port is free.
         address: Result<PublicAddress, String>,
     },
-    /// An event for a lease's tenant about the gateway's router. Light nodes without features do not know it.
+    /// An event for a lease's tenant about the gateway's router. A light node whose offer lists no features does not
+    /// understand this message.
     Event {
         /// The lease.
         lease: LeaseId,

@@ -19,8 +19,8 @@ use crate::node::HostNode;
 /// Interval at which traffic is counted. A lease can exceed its monthly traffic by what it sends in this time.
 const COUNT_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The features that state the limits of this host's new leases. An order cannot choose between a gateway and its
-/// light nodes, so a gateway states the strictest.
+/// The traffic limits of this host's new leases, as features: the strings by which a host tells tenants what it offers.
+/// An order cannot choose between a gateway and its light nodes, so a gateway states the strictest limits of them all.
 #[must_use]
 pub fn features(node: &HostNode) -> Vec<String> {
     let of_light_nodes = TrafficLimits::from_features(&node.view().light_node_features);

@@ -13,7 +13,8 @@ use iono_runtime::{Runtime, Vault};
 
 use crate::{backend, hot_key};
 
-/// The engine of these settings, with challenges' own owner.
+/// Opens the engine for challenges, the Slark nodes' tests of this provider's hardware. The engine gets another `Vault`
+/// than that of the leases, and with it another owner for the containers that it creates.
 pub struct BackendForChallenges {
     config: Config,
     vault: Vault,

@@ -125,7 +125,7 @@ async fn checks(State(control): State<Control>) -> Json<Vec<CheckResult>> {
     let mut checks = check::all(&control.node.config(), true).await;
     let view = control.node.view();
     checks.extend(ready_images::checks(&view));
-    // The budget works as its owner has set it, so this check does not fail.
+    // Bidding less often after many lost bids is what the owner's settings ask for, so this check does not fail.
     checks.extend(view.throttle_notice.map(|notice| passed("throttled", notice)));
     Json(checks)
 }
@@ -187,7 +187,8 @@ async fn carry_out(control: &Control, request: Request) -> anyhow::Result<Value>
             let identity = ServerIdentity::load_or_create(&path)?;
             server.use_identity(&identity)?;
             node.change_view(|view| view.served_pin = identity.pin().0);
-            // Light nodes know the key before already, and the registry has it until the next rotation.
+            // The gateway shows light nodes the previous key. They already know that one, and the registry keeps its
+            // pin until the next rotation.
             if let Some(gateway) = gateway {
                 gateway.use_identity(&before)?;
             }
@@ -198,7 +199,8 @@ async fn carry_out(control: &Control, request: Request) -> anyhow::Result<Value>
 }
 
 async fn drain(node: &HostNode, sender: &Sender, notice: Option<Notice>) -> anyhow::Result<Value> {
-    // A tenant that sees the provider drain asks for the time at once, so the time is there first.
+    // A tenant that sees the drain on the chain asks at once for the time of maintenance. So the notice is set before
+    // the transaction is sent, and taken back if that fails.
     let earlier = node.view().notice;
     node.change_view(|view| view.notice = notice.unwrap_or_default());
     let result = requests::drain(sender, &node.reader, &node.store, node.host_id.provider, notice).await;

@@ -69,6 +69,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     // All checks exist from the start, so that the daemon is ready only when each has passed.
     let checks = Checks::new(&health);
 
+    // Open the keys, the store and the chain, and find this provider in the registry.
     startup::create_private_dir(&config.data_dir)?;
     let mut book = config.chain.address_book()?;
     let keys = HotKeys::open(&config).await?;
@@ -115,6 +116,8 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let notice = notice::load(&node.store).await?;
     node.change_view(|view| view.notice = notice);
     data_folder::watch(&node, was_folder_used, &shutdown).await?;
+
+    // Start the parts that are built on the node.
     let gateway = match node.config().subnet.clone() {
         Some(subnet) => {
             Some(Gateway::start(Arc::clone(&node), subnet, identity.clone(), shutdown.token()).await?)
@@ -147,6 +150,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     start_tasks(&node, services, follower, &source, &identity, (&health, checks), &shutdown)?;
     tracing::info!(provider = %me, "provider running");
 
+    // Run until the shutdown, then close down.
     shutdown.drain(DRAIN_TIMEOUT).await;
     // Visitors are served until the last moment, since new ones wait from here until the next process runs.
     node.router.shutdown(VISITORS_TIMEOUT).await;
@@ -159,8 +163,9 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     if new_stage.load(SeqCst) { stages::start_again() } else { Ok(()) }
 }
 
-/// Watches for new stages of the market. When the market gets a stage that the book lacks, the returned flag is set and
-/// the shutdown begins.
+/// Watches for new stages of the market, which are groups of contracts that governance adds after its launch. When the
+/// market gets a stage that the address book lacks, the returned flag is set and the shutdown begins, so that the
+/// daemon starts again with that stage.
 fn watch_stages(chain: &DynProvider, book: &AddressBook, shutdown: &Shutdown) -> Arc<AtomicBool> {
     let has_new_stage = Arc::new(AtomicBool::new(false));
     if !book.missing_stages.is_empty() {

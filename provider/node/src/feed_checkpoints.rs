@@ -1,4 +1,5 @@
-//! Moves the checkpoints of price feeds, since a feed's price cannot get further than one step from its checkpoint.
+//! Moves the checkpoints of price feeds. A checkpoint is a token's price that the contract has stored, and the contract
+//! lets the feed's price differ from it by only one step. So the checkpoint has to follow when the real price drifts.
 
 use std::sync::Arc;
 use std::time::Duration;

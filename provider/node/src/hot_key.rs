@@ -22,7 +22,8 @@ pub(crate) use self::key_file::provider_of_keystore;
 /// The hot keys of this machine.
 #[derive(Clone)]
 pub struct HotKeys {
-    /// The key that signs. That is a former one until the owner has signed its replacement.
+    /// The key that signs. After a replacement in the keystore, this stays the replaced key until the owner has
+    /// registered the new one.
     pub in_use: PrivateKeySigner,
     /// All keys in the keystore.
     pub file: KeyFile,

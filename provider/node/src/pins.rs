@@ -1,5 +1,8 @@
 //! The lease API's TLS key and its pin in the registry. A rotation writes the new key, announces it, and then
 //! replaces the old one, so that after a crash at any point there is a key that the registry knows.
+//!
+//! A pin is the hash of a TLS key. The registry has a present and a next pin for each provider, and tenants accept a
+//! key that has either.
 
 use std::path::{Path, PathBuf};
 
@@ -90,7 +93,8 @@ pub async fn rotate(
 async fn announce(sender: &Sender, reader: &ChainReader, me: ProviderId, pin: Pin) -> Result<(), PinError> {
     let call = IProviderRegistry::rotatePinCall { provider: me.into(), next: pin.0 };
     let key = format!("pin:{:#x}", pin.0);
-    // A key that comes back with its disk or from a backup is in the journal already.
+    // A key that comes back with its disk or from a backup may have been announced before, and is then in the sender's
+    // journal. `submit_again` sends the announcement anyway.
     sender.submit_again(&key, reader.address_book().provider_registry, call.abi_encode().into()).await?;
     Ok(())
 }

@@ -73,8 +73,9 @@ pub async fn find_provider(
     }
 }
 
-/// Forgets the open intents of a replaced hot key. The journal knows intents by name. The new key would continue one of
-/// the old key under that key's nonce.
+/// Forgets the open intents of a replaced hot key: the transactions that the sender has journalled and not completed.
+/// The journal finds an intent by its name alone, so the new key would otherwise continue an intent of the old key,
+/// with the old key's nonce.
 async fn forget_open_intents(store: &SharedStore, replaced: Address) -> Result<()> {
     for intent in store.open_intents(replaced).await? {
         store.forget_intent(&intent.key).await?;

@@ -1,4 +1,6 @@
-//! Registers the speed against which this provider's challenges are judged: the lowest at first, then what its rounds show.
+//! Registers the speed against which this provider's challenges, the Slark nodes' tests of its hardware, are judged.
+//! That is the owner's `runtime.challenge_speed`, else the speed measured in past challenges, and at first the lowest
+//! allowed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +33,8 @@ impl Registration {
                 if let Err(error) = self.register(speed).await {
                     tracing::warn!(error = format!("{error:#}"), "cannot register the speed; trying again");
                 }
+                // Wait for a new measurement or for the interval. If no measurement can come any more, wait for the
+                // cancellation.
                 if let Ok(Err(_)) = tokio::time::timeout(CHECK_INTERVAL, measured.changed()).await {
                     std::future::pending::<()>().await;
                 }

@@ -1,4 +1,5 @@
-//! Watches a market that lacks stages. A provider that did not notice the stage `slark` would fail its checks and lose stake.
+//! Watches a market that lacks stages, the groups of contracts that governance can add after a launch. The stage
+//! `slark` brings the checks of providers, and a provider that did not notice it would fail them and lose stake.
 
 use alloy::providers::DynProvider;
 use anyhow::Result;

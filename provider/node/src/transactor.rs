@@ -1,5 +1,8 @@
 //! Changes leases on chain with the hot key: for this provider's own machines and, on request, for its light
 //! nodes.
+//!
+//! Each transaction has a `key`, an idempotency key: the sender sends only one transaction for a key, also across
+//! restarts. So a key has to name whatever tells this change from a later one of the same lease.
 
 use alloy::primitives::{Address, Bytes, U256};
 use alloy::signers::local::PrivateKeySigner;
@@ -88,7 +91,8 @@ impl LeaseTransactor for HotKeyTransactor {
                 let since = since.as_secs();
                 let call = ILeaseBook::pauseCall { lease: id, since: U256::from(since) };
                 fail_point("provider.pause.before_send");
-                // Two pauses can be dated back to the same second.
+                // Two pauses can be dated back to the same second, so the key also has the unbilled time, which a pause
+                // adds to when it ends.
                 let mined = self.send(&format!("pause:{lease}:{since}:{}", words.unbilled), call).await?;
                 fail_point("provider.pause.after_send");
                 tracing::warn!(%lease, since, "the workload is out of reach or lost; not billed until it is back");

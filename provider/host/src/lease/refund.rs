@@ -17,8 +17,8 @@ use crate::market::lease::{Downtime, Refund};
 /// downtime covers other time. If Slark nodes have proven that downtime, the settlement would then refund it again.
 const MAX_PAUSE_DELAY: Duration = Duration::from_mins(5);
 
-/// The count in which a debt that no pause can give back has become a refund. This process has watched the lease
-/// without a break since `watched_since`, by this machine's clock.
+/// Returns the lease's count of downtime, with any debt that no pause can give back moved into its `refund` field. This
+/// process has watched the lease without a break since `watched_since`, by this machine's clock.
 pub(super) fn plan(now: &LeaseSnapshot, watched_since: Timestamp, timeouts: Timeouts) -> Downtime {
     // The planned refund may have been sent already. It has to stay the same, so that a restart repeats exactly that
     // call, which the contract pays only once.
@@ -62,11 +62,13 @@ fn plan_while_active(now: &LeaseSnapshot, earliest: Timestamp, min_length: Durat
 
 /// All that a closed lease is owed. Downtime after the end of its billing has cost nothing.
 fn debt_at_close(now: &LeaseSnapshot) -> Refund {
+    // For a closed lease, `paused_since` is the time at which its billing stopped.
     let billed_to = now.paused_since;
     let owed = owed_range(now);
     let owed = Refund { to: owed.to.min(billed_to), ..owed };
-    // The count does not say when these seconds were. If there are any, the refund names a range of the whole debt's
-    // length that ends with the billing.
+    // `deferred` is downtime that a pause did not cover, and `killed` is time that was billed for a killed workload.
+    // Only their lengths are known. If there is any such time, the refund names a range of the whole debt's length that
+    // ends with the billing.
     let undated = now.downtime.deferred + now.downtime.killed;
     if undated.is_zero() {
         return owed;

@@ -19,8 +19,8 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Limit of orders that are read in one check.
 const MAX_ORDERS_PER_CHECK: usize = 50;
 
-/// Reads the orders that a keeper could have resolved. A lease must be confirmed within five blocks of twelve seconds,
-/// which is before its log would be read again.
+/// Reads the reserved orders that are old enough for anybody to have resolved them. A lease that was won must be
+/// confirmed within five blocks of twelve seconds, so the host cannot wait until the follower reads a missed log again.
 pub(super) async fn check(node: &HostNode) {
     let head = node.view().head.number;
     let overdue: Vec<OrderId> = {
@@ -38,7 +38,7 @@ pub(super) async fn check(node: &HostNode) {
 async fn check_order(node: &HostNode, order: OrderId, head: u64) {
     let was_open = is_open(node, order);
     match read_outcome(node, order, head).await {
-        // Its event has come meanwhile.
+        // The event of the decision arrived during the read, and has recorded the outcome already.
         Ok(Some(_)) if was_open && !is_open(node, order) => {}
         Ok(Some(outcome)) => {
             tracing::info!(%order, ?outcome, "this order was decided and its event never came");

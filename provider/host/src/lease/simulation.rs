@@ -25,6 +25,7 @@ use crate::transactor::LeaseAction;
 const LEASE: LeaseId = LeaseId(1);
 const START: Timestamp = at(1_000);
 const END: Timestamp = at(100_000);
+/// The simulated time between two passes, in each of which the daemon decides once what to do with the lease.
 const PASS: Duration = Duration::from_mins(1);
 /// So many passes follow each incident: enough to start a workload and to resume its lease.
 const PASSES_PER_INCIDENT: usize = 3;

@@ -18,8 +18,9 @@ use crate::market::lease::{KeptVolumes, Lease, LeaseFacts};
 use crate::market::lease_times::LeaseTimes as _;
 use crate::node::HostNode;
 
-/// Stops each service that has a grace period at its time, and returns at the paid end. It returns at once when the
-/// tenant closes the lease. After an extension it waits for the stops that have begun: a service may be saving.
+/// Asks each service that has a grace period to stop ahead of the lease's paid end, and returns at that end. Returns at
+/// once when the tenant closes the lease. If the lease is extended, no further stops begin, but those that have begun
+/// are awaited, since a service may be saving its data.
 ///
 /// # Errors
 /// When the engine fails.
@@ -70,6 +71,9 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
     if is_kept(lease, Timestamp::now()) {
         return Ok(());
     }
+
+    // Decide whether the tenant may still want the data. If not, `manifest` becomes `None`, and nothing is stopped
+    // gracefully or kept.
     let manifest = node.manifests.get(id).await?;
     let is_service = manifest.as_ref().is_some_and(|sent| volumes_outlast_close(sent.manifest()));
     // A replica that never got its volumes has no data.
@@ -85,6 +89,8 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
             tracing::warn!(lease = %id, %error, "a service of an ended lease did not stop");
         }
     }
+
+    // Work out for how long the persistent volumes are kept.
     let stopped_at = facts.words.billed_until().min(facts.words.end());
     let ran = stopped_at.saturating_duration_since(facts.start());
     let (offered, mib) = (node.config().leases.keep_volumes.whole(), persistent_mib(facts));
@@ -92,12 +98,15 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
     // In these cases the tenant cannot know when to fetch its volumes.
     let is_unforeseen = runs_once || outlast_close || lease.abuse.is_cut();
     let kept_for = if is_unforeseen { output_retention(offered, ran, mib) } else { retention(offered, ran) };
+
+    // Remove the workload, with or without its volumes.
     let kept = if manifest.is_some() && !kept_for.is_zero() && mib > 0 {
         node.ended_leases.save(&*node.runtime, id).await;
         node.runtime.remove_except_volumes(id).await?;
         fail_point("host.remove.kept");
         tracing::info!(lease = %id, seconds = kept_for.as_secs(), mib, "workload removed, its volumes are kept");
-        // From now on, since the tenant could not read them while this daemon was down.
+        // The retention counts from the present and not from the lease's end, since the tenant could not read the
+        // volumes if this daemon was down in between.
         Some(KeptVolumes { until: Timestamp::now() + kept_for, mib, outlast_close })
     } else {
         actions::remove(node, id).await?;

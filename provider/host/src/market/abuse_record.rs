@@ -20,12 +20,12 @@ pub struct AbuseRecord {
     pub denied_end: Option<u64>,
 }
 
-/// The cut of a lease's network.
+/// A cut: the host's owner has disconnected a lease from the network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cut {
     /// When the cut began, in unix seconds by this machine's clock.
     pub since: u64,
-    /// The owner's words for the tenant.
+    /// The reason that the host's owner gave for the cut, which is meant for the tenant.
     pub reason: String,
     /// Whether the lease is closed as soon as that costs no stake.
     pub ends_lease: bool,

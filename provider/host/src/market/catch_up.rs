@@ -1,7 +1,8 @@
 //! Finds the leases and bids that a store from a backup has missed.
 //!
 //! A host stores each bid before it sends it, and bids only once it has caught up with the chain. So a lease that turns
-//! up earlier without a stored bid was won by a daemon whose records are gone, and its manifest may be gone with them.
+//! up during the catch-up without a stored bid was won by a daemon whose records are gone, and its manifest may be gone
+//! with them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -31,9 +32,10 @@ impl CatchUp {
         Self { known, newest_order: market.orders().keys().next_back().copied() }
     }
 
-    /// Notes that the store is a backup, if it is. A bid or a lease for an order that the store has never seen shows
-    /// that a daemon has run on after the store's last service note. For how long is unknown, so each lease counts as
-    /// served for a second more.
+    /// Detects that the store comes from a backup, and then records that its leases were served after that backup. A
+    /// bid or a lease for an order that the store has never seen shows that a daemon has run on after the last service
+    /// note, the timestamp that a host writes beside a lease's volumes. For how long is unknown, so `served_at` moves
+    /// on by one second, which makes it newer than the note in a backup of the volumes.
     pub(crate) fn mark_missed_service(&mut self, market: &mut MarketState) {
         let Some(newest) = self.newest_order else { return };
         let was_taken = |tracked: &TrackedOrder| {
@@ -50,7 +52,8 @@ impl CatchUp {
         }
     }
 
-    /// Notes that the records of all other leases begin at this time.
+    /// Sets `records_since` to `now` for each lease that the store neither had nor expected: what happened to such a
+    /// lease earlier is unknown. Each lease is marked only once.
     pub(crate) fn mark_missed_leases(&mut self, market: &mut MarketState, now: Timestamp) {
         let missed: Vec<LeaseId> =
             market.leases().keys().copied().filter(|id| self.known.insert(*id)).collect();

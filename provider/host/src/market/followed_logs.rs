@@ -56,7 +56,8 @@ fn common_events() -> Vec<B256> {
     events.retain(|event| !OWN_EVENTS.contains(event));
     // Deposits and cash-outs change nothing for a host.
     events.push(WalletTransferred::SIGNATURE_HASH);
-    // The earnings count the own slashes. All of them are rare, and the filter of own events has another topic.
+    // The report of earnings needs this provider's slashes. Those of all providers are read: they are rare, and the
+    // event does not name the provider in the topic by which `OWN_EVENTS` are selected.
     events.push(StakeSlashed::SIGNATURE_HASH);
     events
 }

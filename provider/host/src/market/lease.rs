@@ -1,4 +1,8 @@
 //! A lease of this provider: its facts as last read from the chain, and the state that only this host has.
+//!
+//! Downtime that the chain has billed is a debt to the tenant. The host gives it back by a pause that is dated back, or
+//! by a refund. A pause cannot reach into settled time, so settlements wait for the debt, and the contract keeps them
+//! behind the present by a margin, the holdback.
 
 use std::time::Duration;
 
@@ -406,14 +410,15 @@ impl Lease {
         self.mark_stale();
     }
 
-    /// Has the lease read again before its facts count.
+    /// Marks the lease's facts as outdated, so that they are read from the chain again before the host relies on them.
     pub fn mark_stale(&mut self) {
         self.stale = true;
         self.changed_during_read = false;
     }
 
-    /// Whether the lease's facts are as recent as reading can make them. Anybody can settle a lease every second, and
-    /// must not be able to keep it from being renewed or paused by that.
+    /// Whether the lease's facts are as recent as reading can make them. A lease that changed again during its last
+    /// read counts as recent. Otherwise anybody could keep it from being renewed or paused, by settling it every
+    /// second.
     #[must_use]
     pub fn has_recent_facts(&self) -> bool {
         !self.stale || self.changed_during_read

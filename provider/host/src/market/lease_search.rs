@@ -1,8 +1,9 @@
 //! Finds the leases of one provider among those of everybody. No contract lists them.
 //!
-//! Orders that closed before the provider's proposal are skipped, so a new provider reads almost nothing. Of the later ones,
-//! the logs name the provider's own. If the endpoint's ranges of logs are too short for that, or it lacks logs, all later
-//! leases are read. Nodes keep the state of a block only for a short time, so each page is read at the newest one.
+//! Orders that closed before the provider's proposal, its first entry in the registry, are skipped, so a new provider
+//! reads almost nothing. Among the later orders, the logs tell which became this provider's leases. If the RPC endpoint
+//! serves logs only in short ranges of blocks, or lacks logs, all later leases are read instead. Nodes keep the state
+//! of a block only for a short time, so each page of leases is read at the newest block.
 
 #[cfg(test)]
 mod tests;
@@ -90,8 +91,9 @@ async fn read_own(
     Ok(leases)
 }
 
-/// An order up to which all have closed before `block`; 0 if none is known. One request samples orders at doubling distances
-/// from the `last` one, so at most half of those that remain are too old as well.
+/// Finds an order such that it and all earlier ones closed before `block`; 0 if none is found. One request samples
+/// orders at doubling distances from the `last` one. The result is therefore not exact: up to half of the orders after
+/// it may have closed before `block` too.
 async fn last_order_before(reader: &ChainReader, last: OrderId, block: u64) -> Result<OrderId, ReadError> {
     let distances = (0..=last.0.ilog2()).map(|exponent| (1 << exponent) - 1);
     let samples: Vec<OrderId> = distances.map(|distance: u64| OrderId(last.0 - distance)).collect();
@@ -114,7 +116,8 @@ async fn read_named_leases(
     orders: u64,
 ) -> Result<Option<Vec<(LeaseId, LeaseWords)>>, ReadError> {
     let Some(named) = named_in_logs(newest, provider, proposed_in, orders).await? else { return Ok(None) };
-    // Some nodes answer with no logs for blocks that they have pruned. The proposal is older than any of the leases.
+    // Some nodes answer with no logs for blocks that they have pruned. The proposal has a log and is older than any of
+    // the leases, so a node that still has that log has theirs too.
     let registry = Filter::new().address(newest.address_book().provider_registry);
     if newest.logs().read(&registry, proposed_in, proposed_in).await?.is_empty() {
         return Ok(None);
@@ -160,8 +163,8 @@ fn are_logs_cheaper(blocks: u64, blocks_per_range: u64, orders: u64) -> bool {
     REQUESTS_PER_RANGE * blocks.div_ceil(blocks_per_range) < orders.div_ceil(LEASES_PER_REQUEST)
 }
 
-/// Whether the open ones among these leases are as large as what the registry counts as leased. A lease's units are rounded
-/// up, so they may be larger.
+/// Checks that no open lease was missed: the open ones among `leases` must add up to the units of capacity that the
+/// registry counts as leased. Each lease's units are rounded up, so their sum may be larger.
 fn explains_leased_capacity(leases: &[(LeaseId, LeaseWords)], profile: &ProfileWord) -> bool {
     let open = leases.iter().filter(|(_, words)| words.lease_state() != Some(LeaseState::Closed));
     let units: u64 = open.map(|(_, words)| u64::from(words.units)).sum();

@@ -36,7 +36,7 @@ impl SeenBids {
         self.bids.iter().find(|bid| bid.provider() == provider.0)
     }
 
-    /// The highest score without the points for chance; 0 without bids.
+    /// The highest score among the bids, without its random part; 0 without bids.
     #[must_use]
     pub fn best_score(&self, terms: &ScoringTerms) -> u64 {
         self.bids.iter().map(|bid| terms.static_score(bid)).max().unwrap_or_default()

@@ -27,7 +27,7 @@ pub struct TrackedOrder {
     /// before is not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub predates_records: bool,
-    /// The gas in the bid's rate, and so in that of the lease.
+    /// The part of the bid's rate, and so of the lease's, that pays for the provider's gas; `None` if none was added.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gas: Option<GasCharge>,
     /// State of the bid.

@@ -57,6 +57,8 @@ impl HostNode {
     ) -> Option<Decision> {
         let order = &tracked.order;
         let decision = self.decide_beside(market, claims(market, self.host_id), order, blocker, script)?;
+        // If only this host's open bids take the room, it may be free again soon, so the reason says that the host is
+        // busy.
         Some(match decision {
             Decision::Decline { reason }
                 if is_for_room(&reason) && self.fits_beside_leases(market, order) =>
@@ -105,7 +107,8 @@ impl HostNode {
             &context,
             |order| {
                 let allocation = free.place(&order.spec)?;
-                // The profile that a light node knows is its gateway's.
+                // A provider declines an order that relies on a region or a tier that its profile claims but it no
+                // longer has. A light node skips that check, since the profile that it knows is its gateway's.
                 if self.is_light_node() {
                     return Ok(allocation);
                 }

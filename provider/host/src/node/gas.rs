@@ -147,6 +147,8 @@ impl HostNode {
         renewal::check(words, period, self.token_price(words.token), gas)
     }
 
+    /// The gas that one escrow account has left unpaid, by leases that ended early within the last day through its
+    /// fault.
     fn unpaid_gas(&self, market: &MarketState, wallet: WalletId) -> Dollars {
         let now = self.view().head.time();
         let of_leases = market.leases().values().filter_map(|lease| {

@@ -1,4 +1,5 @@
-//! The workloads that are being started, stopped or copied. The module `lease::holds` takes turns at them.
+//! Tracks the workloads that are being started, stopped or copied. A lease is "held" while its tenant copies its
+//! volumes. This is only the shared state; the module `lease::holds` takes the locks.
 
 use std::collections::HashSet;
 

@@ -1,4 +1,7 @@
 //! Decides whether a host needs every new block of a fast chain, or only those with logs.
+//!
+//! While nothing depends on the newest block, the follower of the chain "rests": it stops reading each block, for at
+//! most `MAX_REST`. That saves requests, but the chain's time as the host knows it falls behind.
 
 use std::time::Duration;
 
@@ -15,15 +18,15 @@ use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 /// The time before a lease's end in which the follower does not rest. A lease is renewed or ended by the chain's
 /// time, which a rest lets fall behind. So no rest begins this close to its end.
 const ENDING_PHASE: Duration = MAX_REST.saturating_mul(2);
-/// The longest rest while a match that this host has lost may still be proven wrong. It would then have to confirm the
-/// lease in time, also if the WebSocket had dropped that log.
+/// The longest rest while a match that this host has lost may still be proven wrong. The host could then become the
+/// winner, and would have to confirm the lease in time even if the WebSocket had dropped the log that says so.
 const REST_AFTER_LOST_BID: Duration = Duration::from_secs(5);
 /// The age up to which the head of a fast chain counts as its present.
 const MAX_HEAD_AGE: Duration = Duration::from_secs(3);
 
 impl HostNode {
-    /// Whether a rest may have left this time of the chain behind. A pause that is dated from it would reach back too far,
-    /// and the host would give away time that it has served.
+    /// Whether `chain_now` may be outdated because the follower has rested. A pause that is dated from an outdated time
+    /// would reach back too far, and the host would give away time that it has served.
     #[must_use]
     pub fn is_behind_after_rest(&self, chain_now: Timestamp) -> bool {
         let view = self.view();

@@ -72,7 +72,7 @@ pub struct HostNode {
     pub leases_changed: Notify,
     /// Notified when a task needs the newest block. That ends a rest of the follower.
     pub head_needed: Notify,
-    /// What a challenge holds of the free capacity.
+    /// The part of the free capacity that is set aside for a challenge, a Slark node's test of this host's hardware.
     pub challenge_room: Arc<ChallengeRoom>,
     /// The cards that a check of GPUs holds.
     pub gpu_room: GpuRoom,

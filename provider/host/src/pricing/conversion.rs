@@ -11,7 +11,8 @@ use crate::values::Dollars;
 pub(crate) const PRICE_UNIT: Dollars = Dollars(U256::from_limbs([10_u64.pow(10), 0, 0, 0]));
 const SPON: TokenId = TokenId(0);
 
-/// A token's word with the price that counts for this host: the owner's, else the feed's, else the voted one.
+/// A token's word with the price that counts for this host: the owner's own price, which exists only for SPON, else
+/// that of the token's price feed, else the one that governance has voted.
 #[must_use]
 pub fn with_current_price(
     id: TokenId,

@@ -18,14 +18,14 @@ use crate::market::lease_times::LeaseTimes as _;
 use crate::reason::Reason;
 use crate::values::Dollars;
 
-/// The dimension of the reasons that gas gives for declining an order.
+/// The category of the `Reason` with which an order is declined because of gas.
 const GAS: &str = "gas";
 /// The number of plain transactions whose gas is added to a lease's price. A bid, a confirmation and a settlement each
 /// cost about as much as a plain transaction. A fourth one makes up for the market's fee, which is taken from this part
 /// of the price too.
 pub(crate) const CHARGED_TRANSACTIONS: u64 = 4;
-/// The plain transactions that accepting a direct order costs on top. Accepting also opens the lease, which after a bid
-/// is a keeper's work.
+/// The extra cost, in plain transactions, of accepting a direct order, which is one that names only this provider.
+/// Accepting also opens the lease. After a bid, whoever resolves the order pays for that.
 const OPENING_TRANSACTIONS: u64 = 1;
 /// The basis points of a whole. Shares of a lease are counted in basis points.
 pub(super) const BASIS_POINTS: u64 = 10_000;
@@ -80,7 +80,8 @@ pub struct GasCharge {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     opening_dollars: Option<Dollars>,
     instalments: Instalments,
-    /// The latest rate that was offered after the bid's, and that the lease may have by now: in a quote, or by accepting.
+    /// The latest rate that this provider has offered after its bid, in a quote for new terms or by accepting a direct
+    /// order. The lease may have that rate by now, or still the earlier one.
     quoted: Option<QuotedGas>,
 }
 
@@ -95,7 +96,7 @@ struct Instalments {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct QuotedGas {
-    /// A lease that has this rate has accepted the quote.
+    /// The offered rate, for resources and gas together. A lease that has exactly this rate has accepted the offer.
     #[serde(with = "crate::stored::rate")]
     whole_rate: Rate,
     instalments: Instalments,
@@ -176,7 +177,8 @@ impl GasCharge {
         whole_rate
     }
 
-    /// The gas that a lease's whole price has not covered, if its tenant has caused its end in the day before `now`.
+    /// The part of a lease's gas that all its rent has not covered. It is zero unless the tenant caused the lease's
+    /// end, and that end was within the day before `now`.
     pub(crate) fn unpaid(&self, lease: &LeaseWords, token_price: u128, now: Timestamp) -> Dollars {
         let is_ended_by_tenant = matches!(
             lease.close_reason(),

@@ -55,6 +55,7 @@ pub(super) fn engine(allocation: &Allocation) -> Engine {
     let former_models = allocation.former_gpu_models.clone();
     engine.register_fn("gpu", move |model: &str| {
         let Ok(wanted) = model.parse::<GpuModel>() else { return Decimal::ZERO };
+        // A card also counts under the name that earlier releases gave its model, which the owner's expression may use.
         let served = |model| former_models.get(model).is_some_and(|former| former.satisfies(&wanted));
         let fitting = gpus.iter().filter(|(model, _)| model.serves(&wanted) || served(*model));
         Decimal::from(fitting.map(|(_, count)| count).sum::<u64>())

@@ -25,9 +25,10 @@ const MIN_PROTECTED_PERIOD: Duration = Duration::from_hours(1);
 /// for the price to fall.
 const MAX_LOSS_MULTIPLE: u64 = 10;
 
-/// What the gas of a whole lease costs, of which a renewal takes a part.
+/// What the gas of a whole lease costs. A renewal costs a fixed fraction of that.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct LeaseGas {
+    /// The cost at the present gas price.
     pub(crate) now: Dollars,
     /// What the bid has charged for the lease's gas; `None` if the owner charges no gas, or if that record is lost.
     pub(crate) charged: Option<Dollars>,
@@ -72,15 +73,16 @@ pub(crate) fn check(
     if period < MIN_PROTECTED_PERIOD || !has_covered_gas_at_bid {
         return Err(Unprofitable::ShortPeriod { earned, gas: gas_now });
     }
-    // A price without gas says nothing about how far the gas price has risen.
+    // If the bid charged no gas, there is no earlier gas price to compare with, and the provider bears any rise.
     if gas.charged.is_some() && gas_now.0 > earned.0 * U256::from(MAX_LOSS_MULTIPLE) {
         return Err(Unprofitable::DearGas { earned, gas: gas_now });
     }
     Ok(())
 }
 
-/// The least price in a quote for a lease that renews. Without it, an update would drop the gas that the lease has paid
-/// once, and its renewals would stop. It is never above the lease's present rate.
+/// The minimum price in a quote for a lease that renews: the rate at which one period pays for `gas`, but never more
+/// than the lease's present rate. A quote leaves out the gas that the lease has already paid. Without this minimum, the
+/// renewals after an update could earn less than their gas, and would stop.
 pub(crate) fn min_price(lease: &LeaseWords, period_seconds: u32, token_price: u128, gas: Dollars) -> Rate {
     let own_seconds = U256::from(period_seconds) * U256::from(own_basis_points(lease));
     let hourly = gas.0.saturating_mul(U256::from(HOUR * BASIS_POINTS)).div_ceil(own_seconds.max(U256::ONE));

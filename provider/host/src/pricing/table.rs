@@ -68,7 +68,8 @@ pub struct Allocation {
     pub storage: BTreeMap<StorageClass, u64>,
     /// GPUs by model.
     pub gpus: BTreeMap<GpuModel, u64>,
-    /// For each model in `gpus`, its [former name](Gpu::former_model).
+    /// For each model in `gpus`, the [name that earlier releases gave it](Gpu::former_model). An owner's prices may
+    /// still use that name.
     pub former_gpu_models: BTreeMap<GpuModel, GpuModel>,
     /// Exposed ports.
     pub endpoints: u64,
@@ -80,7 +81,8 @@ struct AllocationDocument {
     cpu: u64,
     memory: u64,
     storage: BTreeMap<StorageClass, u64>,
-    /// The GPUs by their former names. A script that no longer found its card here could give it away.
+    /// The GPUs by their former names, which existing scripts look for. A script that did not find its card here could
+    /// leave it out of the price. `gpu_models` has the present names.
     gpus: BTreeMap<GpuModel, u64>,
     gpu_models: BTreeMap<GpuModel, u64>,
     endpoints: u64,

@@ -50,7 +50,8 @@ pub async fn detach(json: bool, config: &Config, runtime: &dyn Runtime) -> Resul
     Ok(())
 }
 
-/// Gives up what the daemon's folder and that of the runtime have lost.
+/// Accepts that data is gone for good from the daemon's folder or the engine's, such as the volumes of leases. The
+/// folders then count as complete, so that the host bids again.
 ///
 /// # Errors
 /// When the runtime has lost something and the daemon runs, or when the engine or the disk refuses.

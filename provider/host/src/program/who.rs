@@ -1,4 +1,6 @@
 //! `provider who` and `fizz who`: from a connection that a complaint names to its lease, escrow account and owner.
+//!
+//! It searches "the record", the log of the leases' connections that the host keeps for `traffic.record_days`.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;

@@ -1,4 +1,7 @@
 //! Cuts and restores the networks of leases, and keeps the engine in step with the stored decisions.
+//!
+//! A cut is the owner's answer to abuse: the lease loses its network, and its billing is paused. The decision is stored
+//! with the lease, and the engine's firewall enforces it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,8 +28,9 @@ use crate::notice::format_time;
 const MAX_REASON_CHARS: usize = 300;
 /// A cut is applied again after this time, since a start that was under way may have brought new containers and routes.
 const REAPPLY_INTERVAL: Duration = Duration::from_secs(10);
-/// Longest time that one round spends on reading the firewall. After a start, the firewall is read once for each lease.
-/// A round stops with that after this time, since commands wait for its end.
+/// Longest time that one round spends on looking for cuts that the store has forgotten. After the daemon's start, that
+/// takes one look at the firewall for each lease. The rest is left to later rounds, since the owner's commands wait for
+/// the end of a round.
 const MAX_CHECK_TIME: Duration = Duration::from_secs(1);
 
 /// How a lease is kept from the network.
@@ -108,7 +112,8 @@ impl Cuts {
             open_leases(&self.node).into_iter().partition(|lease| lease.abuse.is_cut());
         metrics::gauge!("iono_provider_cut_leases").set(cut.len() as f64);
         if !cut.is_empty() {
-            // Their pauses and closes go by the chain's time, which a rest of the follower lets fall behind.
+            // Cut leases are paused and closed by the chain's time. That time falls behind while the follower of an
+            // idle host skips blocks, so the follower is woken.
             self.node.head_needed.notify_waiters();
         }
         self.applied_at.retain(|_, at| at.elapsed() < REAPPLY_INTERVAL);
@@ -134,8 +139,8 @@ impl Cuts {
         }
     }
 
-    /// Lifts a cut that the store does not know. A store that was lost or restored has forgotten a cut that the engine
-    /// still has. Its lease would be billed again.
+    /// Lifts a cut that the store does not know. A store that was lost or restored may have forgotten a cut that the
+    /// engine still enforces. The lease would then be billed although it has no network.
     async fn lift_forgotten_cut(&mut self, lease: &Lease) {
         let start = lease.facts.as_ref().map_or(Timestamp::EPOCH, |facts| facts.start());
         let is_older = Timestamp::EPOCH < start && start < self.started_at;

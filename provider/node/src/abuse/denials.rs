@@ -1,4 +1,7 @@
 //! The owners that get no lease here, and whether an order is one of theirs.
+//!
+//! An "owner" here is a tenant: the address that owns escrow accounts. An order names only its escrow account, its
+//! "wallet", so the owner has to be read from the chain before a bid.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
@@ -38,8 +41,8 @@ pub struct Denials {
     denied: Mutex<DenialList>,
     /// Where the list is stored. The lock keeps one change from overwriting another.
     places: tokio::sync::Mutex<DenialPlaces>,
-    /// The owners of the accounts that have ordered. A later transfer is missed, which gives a denied owner nothing that a
-    /// new key would not.
+    /// The cached owners of the escrow accounts that have ordered. A later transfer of an account is missed. That is
+    /// harmless, since a denied owner could as well order with a new key.
     owners: Mutex<HashMap<WalletId, Address>>,
 }
 

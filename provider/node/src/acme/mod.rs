@@ -72,6 +72,7 @@ impl Issuer {
     async fn step(&mut self) {
         let (config, now) = (self.node.config(), unix_now());
         let certificates = self.node.router.certificates().clone();
+        // Collect the tenants' own names, and forget those that no lease accepts any more.
         let is_tenants = |host: &String| {
             is_host_name(host)
                 && !host.ends_with(&format!(".{}", config.public.domain))
@@ -82,6 +83,8 @@ impl Issuer {
         self.due.retain(|host, _| hosts.contains_key(host));
         self.looked_up.retain(|host, at| hosts.contains_key(host) && at.elapsed() < DNS_INTERVAL);
         certificates.retain_issued(|host| hosts.contains_key(host));
+
+        // Install the stored certificates of names that are new.
         for (host, lease) in &hosts {
             if !self.due.contains_key(host) {
                 self.due.insert(host.clone(), 0);
@@ -90,6 +93,8 @@ impl Issuer {
                 }
             }
         }
+
+        // Order a certificate for one name that needs it.
         let is_next = |(host, lease): &(&String, &LeaseId)| {
             self.due[*host] <= now
                 && !self.looked_up.contains_key(*host)

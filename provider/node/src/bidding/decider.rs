@@ -226,6 +226,7 @@ impl Decider {
             answer
         });
         let own = own.map(|decision| self.add_gas(market, &tracked.order, decision));
+        // If the own machines decline, a light node may take the order.
         let Some(CombinedDecision { decision, light_node }) = self.try_light_nodes(&tracked, own) else {
             // The light nodes have not answered yet. An earlier, provisional refusal is erased, because the next pass
             // keeps the question and comes back for the answer only if the order is undecided.

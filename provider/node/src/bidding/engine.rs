@@ -189,7 +189,8 @@ impl BidEngine {
         for tracked in self.node.market().orders().values() {
             let id = tracked.order.id;
             match (&tracked.outcome, &tracked.bid, &tracked.decision) {
-                // For an order that is over, the sender tells whether the bid was in time.
+                // A reserved bid goes to the sender even if its order is over. The bid may have been sent before, and
+                // the sender's result tells whether it was in time.
                 (_, BidStage::Reserved, Some(Decision::Bid { rate })) => send.push((id, *rate)),
                 (Outcome::Open, BidStage::Placed, _)
                     if head > tracked.order.words.ready_block() + keeper_grace =>
@@ -218,6 +219,8 @@ impl BidEngine {
         let fizz = tracked.light_node.0;
         let book = self.node.reader.address_book();
         fail_point("provider.bid.before_send");
+        // A direct order is accepted at once. Otherwise the bid carries the order's first word, so that after a re-org
+        // it cannot reach another order with the same number. Markets from before `MarketLens` lack that call.
         let sent = if let Some(rate) = direct_rate {
             super::direct::accept(&self.node, &self.sender, &key, &tracked.order, rate).await
         } else if book.has_market_lens() {

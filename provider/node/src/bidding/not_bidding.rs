@@ -18,6 +18,8 @@ pub fn reason(node: &HostNode) -> Option<Reason> {
         return Some(Reason::new("provider", obstacle));
     }
     let profile = node.view().profile;
+    // An obstacle for the own machines stops all bids only if no light node can bid either. `standing` returns the
+    // obstacle, and `None` if there is none.
     let own = eligible::standing(&profile, MachineKind::Own).or_else(|| offers_nothing(node));
     let light = || config.subnet.is_none() || eligible::standing(&profile, MachineKind::LightNode).is_some();
     own.filter(|_| light())

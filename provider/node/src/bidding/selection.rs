@@ -35,6 +35,7 @@ pub(super) enum Assessment {
     Offer {
         /// The rate to bid; `None` if a script or a light node has to name it.
         rate: Option<Rate>,
+        /// Whether a bid would leave no room for another order like this one.
         takes_last_room: bool,
     },
 }
@@ -44,6 +45,7 @@ pub(super) enum Assessment {
 pub(super) struct Room {
     pub(super) free: FreeCapacity,
     pub(super) profile: ProfileWord,
+    /// A count of the offers that light nodes have sent. It serves to notice that an offer has changed.
     pub(super) light_node_offers: u64,
 }
 
@@ -67,8 +69,8 @@ pub(super) struct Choice {
 pub(super) struct Selection {
     bidder: Bidder,
     lost_bids: LostBids,
-    /// The lost bids on orders with an allow list. Orders with an allow list have a budget of their own. With those a
-    /// rival can make a provider lose at will, which must not keep it from all other orders.
+    /// The lost bids on orders with an allow list, which have a budget of their own. With such orders a rival can make
+    /// a provider lose at will, and that must not keep the provider from bidding on all other orders.
     lost_bids_when_named: LostBids,
     room: Option<Room>,
     assessments: HashMap<OrderId, Assessment>,
@@ -93,7 +95,7 @@ impl Selection {
         }
     }
 
-    /// The match policies whose weights were missed since the last call.
+    /// The match policies whose weights were needed but not known since the last call.
     pub(super) fn take_unknown_policies(&mut self) -> Vec<u16> {
         std::mem::take(&mut self.unknown_policies).into_iter().collect()
     }
@@ -133,8 +135,8 @@ impl Selection {
         }
     }
 
-    /// Whether an order has a valid assessment. An assessed order has a decision. One without is new, and may have got
-    /// its number from another through a re-org.
+    /// Whether an order has a valid assessment. Every assessed order has a decision. An order without one is new, even
+    /// if an assessment is kept under its number: after a re-org, that may be the assessment of another order.
     pub(super) fn is_assessed(&self, tracked: &TrackedOrder) -> bool {
         tracked.decision.is_some() && self.assessments.contains_key(&tracked.order.id)
     }

@@ -25,7 +25,8 @@ pub(super) async fn watch(node: &HostNode) {
     while rounds.next().await {
         market.refresh(node).await;
         let differences = compare(node, market.tokens.as_ref());
-        // The free disk space changes all the time, and the words with it.
+        // Only an additional difference is logged. The texts are not compared, since they contain the free disk space,
+        // which changes all the time.
         if differences.len() > node.view().record_differences.len() {
             tracing::warn!(?differences, "the registry's record differs from this provider");
         }

@@ -1,5 +1,8 @@
 //! The daemon repeats the checks of `provider check` that compare it with the registry and the DNS. It uses the record
 //! that it follows anyway, so an idle provider makes no request to the chain for them.
+//!
+//! The "record" is this provider's entry in the registry. A "pin" is the hash of a TLS key; the registry has a present
+//! and a next one, and tenants accept either.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -82,8 +85,8 @@ impl ComparedPins {
         Ok(Self { registered: record.pin, served, problem, read_at: Instant::now() })
     }
 
-    /// Whether this comparison still holds. The registry drops a pin only when the one in the record changes. It can
-    /// add one without that.
+    /// Whether this comparison still holds. The registry drops a pin only when the pin in the record changes, so a good
+    /// result holds until then. A next pin can be added without such a change, so a bad result expires.
     fn is_current(&self, record: &ProviderRecord, served: B256) -> bool {
         let may_be_repaired = self.problem.is_some() && self.read_at.elapsed() >= PIN_RETRY_DELAY;
         self.registered == record.pin && self.served == served && !may_be_repaired

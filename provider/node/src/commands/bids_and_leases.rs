@@ -103,7 +103,8 @@ pub async fn leases(common: &Common, config: &Config, all: bool) -> Result<()> {
     let reader = sources::chain(config)?;
     let records =
         Records::read(Sources { store: &store, reader: &reader, provider, leases: book.leases() }).await;
-    // The list is needed most when the chain does not answer, and the present rates then give an estimate.
+    // A failed read is ignored, since the list is needed most when the chain does not answer. The earnings are then
+    // estimated from the leases' present rates.
     let records = records.unwrap_or_default();
     let open = |lease: &&Lease| all || !matches!(lease.state(), LeaseState::Closed | LeaseState::None);
     let lines: Vec<LeaseLine> =

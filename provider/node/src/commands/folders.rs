@@ -24,8 +24,8 @@ use crate::cli::Common;
 use crate::transactor::send_again;
 use crate::{backend, hot_key, registration};
 
-/// Pauses and stops all leases. Billing stops before the workloads do. The daemon could date a pause back when it
-/// starts, but a tenant may have closed its lease by then.
+/// Pauses and stops all leases, for a backup or a move. The pauses are sent before the workloads stop. They are not
+/// left to the daemon's next start, when it could date them back, since a tenant may have closed its lease by then.
 pub(super) async fn detach(common: &Common, config: &Config) -> Result<()> {
     ensure!(
         config.runtime.engine == Engine::Docker,
@@ -46,6 +46,8 @@ pub(super) async fn detach(common: &Common, config: &Config) -> Result<()> {
     let paused =
         try_join_all(pauses).await.context("nothing was stopped, since not all leases could be paused")?;
     chain.close().await;
+
+    // Leave a note beside the volumes, by which a daemon can tell later that this copy of them was restored.
     let note = DetachNote {
         block: paused.iter().map(|lease| lease.at.number).max().unwrap_or_default(),
         time: paused.iter().map(|lease| lease.at.timestamp).max().unwrap_or_default(),
@@ -97,7 +99,7 @@ fn pause_start(words: &LeaseWords, downtime: Downtime, chain_now: u64, host_now:
     let absent_seconds =
         if downtime.counted_at == 0 { 0 } else { host_now.saturating_sub(downtime.counted_at) };
     let wanted = chain_now.saturating_sub(absent_seconds + downtime.owed_seconds);
-    // The contract would give back the seconds of earlier pauses a second time.
+    // The pause must not reach into time that earlier pauses gave back, or the contract would give it back twice.
     let earliest = words.settled_to + u64::from(words.unbilled);
     wanted.max(earliest).min(chain_now).max(words.settled_to)
 }

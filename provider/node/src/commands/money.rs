@@ -67,10 +67,12 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
     let me = registration::own_id(config, &store, &reader).await?;
     let book = sources::leases(&store, HostId::provider(me)).await?;
     let finality_depth = BlockScale::stored_in(&store).await?.blocks(config.chain.finality_depth);
-    // This can take longer than a node keeps the state of a block, so it comes first.
+    // Summing the cash-outs can take longer than a node keeps the state of a block, so it comes before the block for
+    // the other reads is chosen.
     let cash_outs = final_cash_outs(&store, &reader, me, finality_depth).await?;
 
-    // A settlement moves money to the ledger, and a cash-out from there, so the three amounts are those of one block.
+    // A settlement moves money to the ledger, and a cash-out moves it from there. So the unsettled, ledger and paid-out
+    // amounts are all read at one block, or a sum could be counted twice or not at all.
     let head = reader.head().await?;
     let reader = reader.at_or_after(head.number);
     let mut by_token: BTreeMap<u16, (U256, u32)> = BTreeMap::new();
@@ -96,6 +98,8 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
         ether: format_decimal(spent.wei, ETHER_DECIMALS),
         dollars: prices.of_gas(spent.wei).to_string(),
     };
+
+    // Make one row for each token.
     let mut shown = Vec::new();
     let mut earned = U256::ZERO;
     for token in tokens {
@@ -120,9 +124,12 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
             result_of_all_tokens: ProfitAndLoss::default(),
         });
     }
+
+    // Set all earnings against all costs, in dollars.
     let recorded = Sources { store: &store, reader: &reader, provider: me, leases: book.leases() };
     let of_days = earnings::statement(recorded, &prices, head.timestamp).await?.total();
-    // These two sums also have what the days lack: the time before they were recorded, and income other than rent.
+    // Rent and gas are taken from the totals above and not from the daily records, which lack the time before they
+    // began, and income other than rent.
     let result =
         ProfitAndLoss::from(Amounts { rent: Dollars(earned), gas: prices.of_gas(spent.wei), ..of_days });
     for earning in &mut shown {

@@ -32,6 +32,8 @@ struct FormerProvider {
 
 /// Does what is possible by now, and prints what is left.
 pub(super) async fn run(common: &Common, config: &Config, args: &MoveArgs) -> Result<()> {
+    // Find out whether an earlier run has switched the configuration file to the next market. It then has left a copy
+    // of the former configuration.
     let former_file = configuration::former_file(&common.config);
     let has_switched = former_file.exists() && !has_successor(config).await?;
     let former_config = if has_switched {
@@ -45,6 +47,8 @@ pub(super) async fn run(common: &Common, config: &Config, args: &MoveArgs) -> Re
         config.clone()
     };
     let mut former = FormerProvider::find(&former_config, args).await?;
+
+    // Leave the former market, and switch the configuration.
     if !has_switched {
         // This comes first, so that nothing is given up for a configuration that cannot be written.
         let next_text = configuration::next_text(common, config, former.successor, args)?;
@@ -55,6 +59,7 @@ pub(super) async fn run(common: &Common, config: &Config, args: &MoveArgs) -> Re
         configuration::switch(&common.config, &next_text)?;
     }
 
+    // Get the stake back, then register and stake in the next market by a normal setup.
     let unbonding = former.withdraw_stake().await?;
     if let Some(to_do) = former.owner.write_unsigned()? {
         return unfinished(common, vec![to_do]);
@@ -130,7 +135,8 @@ impl FormerProvider {
         Ok(Self { id, owner, successor })
     }
 
-    /// Withdraws what has unbonded. Returns the unix time at which the rest has, if there is any.
+    /// Withdraws the stake that has unbonded. Returns the unix time at which the rest will have unbonded, if any is
+    /// left.
     async fn withdraw_stake(&mut self) -> Result<Option<u64>> {
         let transactor = self.owner.transactor.clone();
         let chain = transactor.chain();

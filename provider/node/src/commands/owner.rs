@@ -66,7 +66,8 @@ pub async fn set_record(common: &Common, config: &Config, args: &OwnerArgs) -> R
     let mut record = record(config).await?;
     let provider = registration::provider_of(&reader, record.hotKey).await?;
     let present = reader.record(provider).await?;
-    // `rotate-pin` changes the pin, so that both keys are valid meanwhile.
+    // The registered pin of the TLS key is kept. Only `rotate-pin` changes it, in a way that keeps the old and the new
+    // key valid during the change.
     record.pin = present.pin;
     if record == present {
         output::result(common.json, &json!({ "provider": provider, "changed": false }), |_| {
@@ -113,7 +114,7 @@ pub async fn stake(common: &Common, config: &Config, amount: Dollars, args: &Own
     Ok(())
 }
 
-/// Ends a command of an owner who signs elsewhere.
+/// Ends a command whose owner signs elsewhere: writes out the unsigned transactions, and prints what to do with them.
 pub(super) fn hand_over(common: &Common, owner: &Owner) -> Result<()> {
     print_unsigned(common, &owner.write_unsigned()?.context("there is nothing to sign")?)
 }

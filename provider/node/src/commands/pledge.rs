@@ -1,4 +1,7 @@
 //! `provider pledge`: the owner says whether the stake answers for false reveals of the provider's function nodes.
+//!
+//! A function's node "reveals" its result of a call. With a pledge, the contract `FunctionJudge` may slash the
+//! provider's stake for a result that is false.
 
 use anyhow::{Context as _, Result};
 use iono_bindings::IFunctionJudge;

@@ -65,8 +65,9 @@ impl StoppedProvider {
         Ok(self.runtime.retire().await?)
     }
 
-    /// Removes the workload of a lease that has ended; false if only its kept volumes are left. Nobody can read them
-    /// while the daemon is down, so they stay for the [`OFFLINE_GRACE_PERIOD`].
+    /// Removes the workload of a lease that has ended. Returns false if an earlier run has done that, and only kept
+    /// volumes are left. The tenant cannot read those while the daemon is down, so they stay for the
+    /// [`OFFLINE_GRACE_PERIOD`] after the lease's end.
     async fn remove(
         &self,
         observed: &ObservedLease,

@@ -2,7 +2,8 @@
 //! command names the old key, so a second run does not replace the new one.
 //!
 //! The keystore is written first and keeps the old key. So at every moment the daemon has the key that the registry
-//! names. It seals the manifests anew when it loads them.
+//! names. The leases' manifests are encrypted ("sealed") with the hot key; the daemon encrypts each with the new key
+//! when it loads it.
 
 #[cfg(test)]
 mod tests;
@@ -63,6 +64,7 @@ pub(super) async fn run(common: &Common, config: &Config, args: &ReplaceHotKeyAr
         print_done(&format!("wrote the hot key {new} to {}", path.display()));
     }
 
+    // Fund the new key, register it, and move the old key's ether to it.
     let missing_wei = owner.missing_gas(new).await?;
     owner.send_gas(new, missing_wei).await?;
     take_back_if_taken(config, &reader, &keys.newest, provider, account).await?;
@@ -142,7 +144,8 @@ async fn find_provider(reader: &ChainReader, args: &ReplaceHotKeyArgs, keys: &Ke
 }
 
 /// Takes the new key back if somebody else has registered it. A stranger who sees the gas money arrive can register the
-/// new key first. The key itself undoes that.
+/// new key's address first. An `admit` that the new key itself sends undoes that, and allows only `owner` to register
+/// it.
 async fn take_back_if_taken(
     config: &Config,
     reader: &ChainReader,
@@ -161,7 +164,8 @@ async fn take_back_if_taken(
     Ok(())
 }
 
-/// Registers the new key, and then retires the old one, with which a thief could have the provider slashed.
+/// Registers the new key, and then retires the old one at `FunctionJudge`, the contract that slashes for false results
+/// of functions. A thief could otherwise sign such results with the old key, and have the provider slashed.
 async fn change_contracts(
     transactor: &Transactor,
     reader: &ChainReader,

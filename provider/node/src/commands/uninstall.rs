@@ -145,8 +145,8 @@ async fn blocker_without_records(config: &Config) -> Result<Option<String>> {
     )))
 }
 
-/// What keeps the provider from being uninstalled while it has a storage node. Indexers and owners find a holder only
-/// through its provider.
+/// What keeps the provider from being uninstalled while it has a storage node, a "holder". Indexers and the owners of
+/// vaults find a holder only through its provider.
 pub(super) async fn blocker_of_holder(config: &Config) -> Option<String> {
     match DrainState::of_own_holder(config.services.storage.as_ref()?).await {
         Ok(DrainState { vaults: 0, .. }) => None,

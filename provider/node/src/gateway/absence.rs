@@ -10,7 +10,8 @@ use iono_bindings::LeaseWords;
 use iono_host::market::lease_times::LeaseTimes as _;
 use iono_time::Timestamp;
 
-/// How much a true note can be older than a lease's start, up to which the chain shows a new lease as settled.
+/// How much older than a lease's settled time a note may be and still be trusted. A new lease counts as settled up to
+/// its start, and its first note can be a little older than that.
 const NOTE_TOLERANCE: Duration = Duration::from_mins(1);
 
 /// What the gateway has seen of a light node since its own start.
@@ -58,7 +59,7 @@ pub(super) fn pause_start(
     // Until the lease's end, anybody could close it at the cost of the provider's stake if its pause began too long ago.
     let is_over = chain_now >= words.end();
     let earliest_safe = if is_over { Timestamp::EPOCH } else { chain_now - backdating };
-    // The contract would give back the seconds of earlier pauses a second time.
+    // The pause must not reach into time that earlier pauses gave back, or the contract would give it back twice.
     let earliest_billed = words.free_until();
     let latest = chain_now.min(words.end()).max(words.settled_to());
     lost_at.max(earliest_safe).max(earliest_billed).min(latest)

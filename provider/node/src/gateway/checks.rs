@@ -24,7 +24,7 @@ use super::member::Member;
 
 /// How often light nodes that are due are looked for.
 const POLL: Duration = Duration::from_millis(500);
-/// The first check comes within this part of the interval.
+/// The fraction of `subnet.check_every` within which a light node gets its first check.
 const FIRST: f64 = 0.01;
 /// Largest part of the free capacity that is checked, in percent.
 const MAX_PERCENT: u8 = 90;
@@ -48,7 +48,7 @@ impl Gateway {
         let interval = self.settings.check_every.0;
         let mut members = self.members();
         for member in members.values_mut() {
-            // An unknown moment, so that nobody can have the hardware for this time only.
+            // The moment is random, so that nobody can have the hardware only for the time of the check.
             let first = || Instant::now() + interval.mul_f64(FIRST * rand::random::<f64>());
             member.next_check.get_or_insert_with(first);
         }
@@ -81,6 +81,7 @@ impl Gateway {
         }
     }
 
+    /// Has a light node solve a puzzle. Returns the resources that it did not prove, as bits; 0 if it has passed.
     async fn missing(&self, pin: Pin, size: Size) -> Result<u8> {
         let puzzle = Puzzle { version: VERSION, seed: rand::random(), size };
         Ok(gateway_check::check(self.connect_to_checks(pin).await?, puzzle).await?.missing)

@@ -1,4 +1,5 @@
-//! What a gateway states of its light nodes. An order cannot ask for one of them, so it may go to each.
+//! Merges the features of a gateway's light nodes, the strings by which a host tells tenants what it offers, into one
+//! list. An order cannot ask for a certain light node, so the list has to cover whichever one gets the lease.
 
 use std::collections::BTreeSet;
 

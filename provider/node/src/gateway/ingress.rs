@@ -27,7 +27,8 @@ const MAX_HTTP_OPTIONS: (u64, u64) = (16 << 30, 3_600_000);
 const TUNNEL_ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 impl Gateway {
-    /// Records an entry of a lease's ingress; true when all entries have been received.
+    /// Records entry number `at`, counted from 0, among the `of` entries of a lease's ingress. Returns true when all
+    /// entries of this revision have been received.
     pub(super) fn record_ingress(
         &self,
         light_node: LightNodeId,

@@ -53,11 +53,13 @@ impl Gateway {
             LeaseAction::Pause { since } => {
                 state == LeaseState::Active && since <= Timestamp::now().max(self.node.view().head.time())
             }
-            // The light node does not know that tenants cannot reach this gateway.
+            // While the registry's endpoint or pin for this gateway is wrong, tenants cannot reach the lease, and it
+            // must not be billed. The light node does not know of that fault.
             LeaseAction::Resume => {
                 state == LeaseState::Paused && self.node.faults.get(Subject::Record).is_none()
             }
-            // This gateway pauses the leases of an absent light node, which would refund the same time again.
+            // This gateway itself pauses the leases of an absent light node, so a refund could give back the same time
+            // twice.
             LeaseAction::Refund { .. } => return Err("a light node gives time back by pauses".to_owned()),
             LeaseAction::Close { .. } | LeaseAction::Expire => true,
         };

@@ -51,8 +51,8 @@ impl Gateway {
         self.members().values().filter(|member| member.lost_since.is_none()).count()
     }
 
-    /// Marks the light nodes with this key as lost, except the `connected` one. From the next reconciliation on,
-    /// their leases refuse visitors; they are paused if it stays away.
+    /// Marks the light nodes with this key as lost, except the `connected` one. From the next reconciliation on, the
+    /// leases of a lost light node refuse visitors, and they are paused if it stays away.
     fn mark_lost(&self, pin: Pin, connected: Option<LightNodeId>, unreachable_for: Duration) {
         let since = Timestamp::now() - unreachable_for;
         member::mark_lost(&mut self.members(), pin, connected, since);

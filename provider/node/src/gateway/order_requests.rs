@@ -147,6 +147,7 @@ impl Gateway {
     /// The best light nodes with room for the order. It waits until there is one, since a light node may
     /// reconnect.
     async fn wait_for_candidates(&self, order: &Order) -> Vec<LightNodeId> {
+        // The bits from 14 on hold the lowest trust tier that the order accepts; 0 is any.
         let trust = order.words.requirements >> 14 != 0;
         loop {
             let mut offers = pin!(self.requests.offers.notified());

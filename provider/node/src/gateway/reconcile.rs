@@ -1,6 +1,5 @@
-//! Reconciles the leases of light nodes with the chain where these do not do so themselves (SP-36): leases of a
-//! lost light node are paused from the time of the loss, overdue leases are expired, and the ingress of closed
-//! ones is removed.
+//! Takes the steps for light nodes' leases that the light nodes do not take themselves (SP-36): leases of a lost light
+//! node are paused from the time of the loss, overdue leases are expired, and the ingress of closed ones is removed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -132,6 +131,9 @@ impl Gateway {
         if let Some(cut) = lease.abuse.cut.as_ref().filter(|_| is_running) {
             return self.end_for_abuse(lease, facts, cut).await;
         }
+
+        // While the light node is connected, keep a note of the time in the lease's `downtime.counted_at`. After a
+        // restart of the gateway, the last note tells since when the lease was not served.
         let light_node = LightNodeId(facts.words.fizz);
         let connection = match self.members().get(&light_node) {
             Some(member) => member.lost_since.map_or(Connection::Open, Connection::LostAt),
@@ -146,16 +148,20 @@ impl Gateway {
                 .market()
                 .change_lease(lease.id, |lease| lease.downtime.set_counted_at(Timestamp::now()));
         }
-        // The note above needs no chain. Without it, a restart would take an outage of the chain for an absence.
+        // The note above is written even while the chain cannot be read. Otherwise, after a restart, an outage of the
+        // chain would look like an absence of the light node.
         if !self.node.view().caught_up {
             return;
         }
+
+        // Decide on the next step, and send it.
         let chain_now = self.node.view().head.time();
         let unsettled = chain_now.saturating_duration_since(facts.words.settled_to());
         let settled_to = Timestamp::now() - unsettled;
         let lost_since =
             absence::lost_since(Evidence { connection, started_at: start, connected_at, settled_to });
-        // Tenants reach their light nodes at the gateway's registered endpoint.
+        // Tenants reach their light nodes at the gateway's registered endpoint. So while the registry's record is
+        // wrong, the lease is paused as if its light node were lost.
         let misregistered_since = self.node.faults.get(Subject::Record).map(|fault| fault.since);
         let pause_after = self.settings.pause_after.whole();
         let act = match required_step(

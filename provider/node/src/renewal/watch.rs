@@ -17,6 +17,7 @@ pub(super) struct Watch {
     /// Whether the tenant was told that its renewal does not pay for its gas.
     pub(super) is_refusal_reported: bool,
     is_sending: bool,
+    /// Whether a renewal by less than a whole period was sent already; see [`Watch::judged_period`].
     has_had_remainder: bool,
     retries: Retries,
     retry_at: Option<Instant>,
@@ -39,8 +40,10 @@ impl Watch {
         !self.is_sending && !is_held_back && chain_now >= self.next_look
     }
 
-    /// The time whose rent has to pay for the gas. The last renewal adds only what the mark's time and budget leave.
-    /// That remainder counts as a whole period, but only once, since a tenant can mark a lease again and again.
+    /// The length of time whose rent has to pay for the renewal's gas. A tenant's mark for renewal has limits of time
+    /// and budget, so the last renewal may add less than a period. Such a remainder is judged as a whole period, but
+    /// only once for each lease, since a tenant could otherwise mark the lease again and again for remainders that do
+    /// not pay.
     pub(super) fn judged_period(&self, next: &RenewalInfo) -> Duration {
         let seconds =
             if self.has_had_remainder { next.secs.saturating_to() } else { next.renewal.period.into() };

@@ -1,4 +1,7 @@
 //! Reads of leases and of the rights to them.
+//!
+//! A lease's "terms" are its spec and the hash of its manifest. Their content is only in the logs. A "wallet" is an
+//! escrow account, except in "contract wallet", which is a contract that signs for a user.
 
 use std::time::Duration;
 

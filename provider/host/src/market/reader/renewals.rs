@@ -1,4 +1,8 @@
 //! Reads of spending keys, and of the marks by which they renew their leases.
+//!
+//! A spending key is a contract that rents within a daily limit from an escrow account of its own, here called a
+//! wallet. A lease is "marked" when a renewal with a period is set for it, by which the lease is extended again and
+//! again.
 
 use alloy::primitives::Address;
 use alloy::providers::Provider as _;

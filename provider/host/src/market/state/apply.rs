@@ -160,8 +160,9 @@ impl MarketState {
         });
     }
 
-    /// Applies new terms of a lease from an event, which saves reading the logs. Only the next version is applied, and
-    /// the known one: it may have been read from a block that was replaced before it was followed.
+    /// Applies new terms of a lease from an event, which saves reading the logs. The event counts only if it has the
+    /// next version or the version that is already known. The known version is applied again because it may have been
+    /// read from a block that was replaced before the follower reached it.
     fn terms_changed(
         &mut self,
         block: u64,

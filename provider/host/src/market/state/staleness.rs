@@ -11,6 +11,7 @@ use crate::market::lease::{Lease, LeaseFacts};
 pub(super) struct KnownChanges {
     /// The block of the lease's last change; 0 for none.
     last_block: u64,
+    /// How many re-orgs were rolled back. A read during which this count changes may come from a removed block.
     rollbacks: u64,
 }
 
@@ -30,7 +31,7 @@ impl LeaseRead {
 }
 
 impl MarketState {
-    /// Has a lease read again although no change of it is known, for example after a refused transaction.
+    /// Marks a lease to be read again although no change of it is known, for example after a refused transaction.
     pub fn mark_stale(&mut self, lease: LeaseId) {
         self.change_lease(lease, Lease::mark_stale);
     }
@@ -74,8 +75,8 @@ impl MarketState {
         });
     }
 
-    /// Notes that the follower has reached `head`. What was read ahead of it is read again, since a block that is replaced
-    /// before it is followed causes no rollback.
+    /// Notes that the follower has reached `head`. Leases that were read ahead of the follower, at a block up to
+    /// `head`, are marked stale: if that block was replaced before it was followed, no rollback tells of it.
     pub fn note_followed(&mut self, head: u64) {
         for (lease, block) in std::mem::take(&mut self.read_ahead) {
             if block <= head {

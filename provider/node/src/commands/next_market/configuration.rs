@@ -18,8 +18,8 @@ pub(super) fn is_same_domain(one: &str, other: &str) -> bool {
     one.trim_matches('.').eq_ignore_ascii_case(other.trim_matches('.'))
 }
 
-/// The owner's configuration with another address book, and with folders below the present ones. The systemd unit
-/// lets the daemon write nowhere else.
+/// The text of the owner's configuration with the next market's address book, domain and folders. The new folders are
+/// below the present ones, since the systemd unit lets the daemon write nowhere else.
 pub(super) fn next_text(
     common: &Common,
     config: &Config,

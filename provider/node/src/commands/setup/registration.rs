@@ -48,7 +48,8 @@ pub(super) async fn complete(setup: &mut Setup, config: &Config, wish: StakeWish
         RegistrationStatus::Proposed(_) => false,
         RegistrationStatus::Registered(provider) => {
             let registered = reader.record(*provider).await?;
-            // `rotate-pin` changes the pin, so that both keys are valid meanwhile.
+            // The registered pin of the TLS key is kept. Only `rotate-pin` changes it, in a way that keeps the old and
+            // the new key valid during the change.
             record.pin = registered.pin;
             record != registered
         }
