@@ -1,5 +1,6 @@
 //! Moves the checkpoints of price feeds. A checkpoint is a token's price that the contract has stored, and the contract
-//! lets the feed's price differ from it by only one step. So the checkpoint has to follow when the real price drifts.
+//! lets the feed's price differ from it by only one step, a factor of 1.4. So the checkpoint has to follow when the
+//! real price drifts. Anybody may move it, once a day.
 
 use std::sync::Arc;
 use std::time::Duration;
