@@ -73,6 +73,8 @@ fn print(answer: &impl Serialize) -> Result<()> {
 
 async fn enforce(folder: &Path, text: &str) -> Result<BTreeMap<LeaseId, Counters>> {
     let state: NodeState = serde_json::from_str(text).context("the state makes no sense")?;
+
+    // The firewall chains that the leases should have. The prefix marks them as this provider's.
     let prefix = format!("iono-{:.5}-", state.owner);
     let name_of = |lease: &GuardedLease| format!("{prefix}{:x}", lease.lease.0 & MAX_NAMED_LEASE);
     let mut wanted = Vec::new();
@@ -83,12 +85,16 @@ async fn enforce(folder: &Path, text: &str) -> Result<BTreeMap<LeaseId, Counters
             wanted.extend(Chain::cut(&name_of(lease), attachment));
         }
     }
+
+    // Reads the counters, and then changes the firewall to exactly these chains.
     let firewall = Firewall::read().await?;
     let counters = state.leases.iter().map(|lease| (lease.lease, firewall.counters(&name_of(lease))));
     let counters = counters.collect();
     let mut obsolete = firewall.chains_beginning_with(&prefix);
     obsolete.retain(|name| wanted.iter().all(|chain| chain.name() != name));
     firewall.change(&wanted, &obsolete).await?;
+
+    // The recorder is another process. It gets the instruction through one file, and reports through another.
     store(&folder.join(STATE_FILE), text)?;
     let failure = std::fs::read_to_string(folder.join(FAILURE_FILE)).unwrap_or_default();
     if !failure.is_empty() {

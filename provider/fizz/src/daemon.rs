@@ -57,6 +57,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let checks = ["chain", "clock", "config", "certificates"].map(|name| health.check(name));
     let [chain, clock, settings, certificates] = checks;
 
+    // The TLS key, the store and the connection to the chain.
     let identity = keys::tls(&config.data_dir)?;
     let mut book = config.chain.address_book()?;
     let store = iono_database::connect(&config.store_url(), "light node").await?;
@@ -69,6 +70,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let reader = ChainReader::new(&rpc, book.clone());
     iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
 
+    // Opens the tunnel. The gateway's public addresses become part of the settings, so the rest waits for them.
     let Some(pins) = gateway_keys::follow(&reader, &store, &gateway, &shutdown.token()).await? else {
         return Ok(shutdown.outcome()?);
     };
@@ -87,6 +89,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         return Ok(shutdown.outcome()?);
     };
 
+    // Builds the host, which runs the leases, and its follower of the chain.
     let mut parts =
         parts(with_addresses(config, &addresses), &gateway, Arc::clone(&client), reader, store.clone())
             .await?;
@@ -101,12 +104,16 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let token = || shutdown.token();
     node.faults.show_in(&health);
     let reconciler = Reconciler::new(Arc::clone(&node), token());
+
+    // The lease API and the checks listen on the loopback only. The tunnel leads to them.
     let listener =
         TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).context("cannot open a port for the lease API")?;
     let server = program::lease_api::start(&node, &reconciler, &identity, listener, None, None, &shutdown)?;
     let (config, owner) = (node.config(), owner_of_leases(&book, &gateway));
     let checks = GatewayChecks::open(&config, &keys::manifests(&config.data_dir)?, &owner).await?;
     services.set_targets(Arc::clone(&node), server.address(), checks.address()?);
+
+    // The background tasks.
     shutdown.spawn("checks", checks.run(Arc::clone(&node), token()));
     shutdown.spawn("follow", follow::run(Arc::clone(&node), follower, chain, token()));
     shutdown.spawn("leases", reconciler.run());

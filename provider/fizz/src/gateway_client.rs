@@ -164,7 +164,8 @@ impl GatewayClient {
     }
 
     fn handle_state(&self, state: &State, check: &Check) {
-        // Also for a new connection, since a short gap before it may not have been seen. Its requests get no answers.
+        // Every change of state ends the session, even one to `Connected`: the state may have skipped a short
+        // disconnection. Requests of the old session get no answer any more, so their callers are released.
         self.session.send_replace(0);
         self.calls().clear();
         match state {

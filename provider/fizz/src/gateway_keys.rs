@@ -1,4 +1,5 @@
-//! The gateway's keys, by which this light node recognises it: those that the registry has for its provider.
+//! Follows the pins of the gateway's TLS keys, by which this light node recognises its gateway. The registry has two
+//! for the gateway's provider: the current one and the next.
 
 use std::time::Duration;
 

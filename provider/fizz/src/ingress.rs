@@ -1,5 +1,6 @@
-//! Sends the gateway the ingress of each lease, and records the public addresses that it opened. Each session
-//! starts with the full state.
+//! Sends the gateway the ingress of each lease, which is the host names and ports by which visitors reach it, and
+//! records the public addresses that the gateway opens for them. A session is one connection to the gateway. Each
+//! session starts with the full state.
 
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -76,6 +77,7 @@ impl IngressAnnouncer {
         let Some(announcement) = self.announcements.get_mut(&lease) else { return true };
         let (revision, of) =
             (announcement.revision, u16::try_from(announcement.entries.len()).unwrap_or(u16::MAX));
+        // One message for each entry. An empty list takes one message too, so that the gateway learns of it.
         while announcement.sent < announcement.entries.len().max(1) {
             let at = u16::try_from(announcement.sent).unwrap_or(u16::MAX);
             let entry = announcement.entries.get(announcement.sent).cloned();
@@ -93,7 +95,8 @@ impl IngressAnnouncer {
         true
     }
 
-    /// Records the address that the gateway opened.
+    /// Records the address that the gateway opened for the entry with the index `at`. An answer to an earlier revision
+    /// of the lease's announcement is ignored.
     pub fn record_opened(
         &self,
         node: &HostNode,

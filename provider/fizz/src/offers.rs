@@ -25,8 +25,8 @@ use crate::owner_activity::OwnerActivity;
 const ORDER_SYNC_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often an order is looked up while it has not appeared here.
 const ORDER_POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Standard blocks after an order became ready in which others may resolve it; after that its winner is read from the
-/// chain.
+/// Blocks for which others may resolve an order, counted from the first block in which that is possible. After them
+/// this machine reads the winner from the chain itself. On a fast chain the number is scaled up.
 const RESOLVE_GRACE_BLOCKS: u64 = 10;
 
 /// The capacity that this machine has for new leases now.
@@ -63,7 +63,8 @@ pub async fn answer(
     }
 }
 
-/// Decides on an order and reserves capacity. A pricing script runs between two attempts, without the lock.
+/// Decides on an order and reserves capacity. `reserve` holds the lock of the market state, under which no pricing
+/// script may run. So if a script is needed, it runs after a first attempt, and the next attempt gets its price.
 async fn decide(node: &HostNode, activity: &OwnerActivity, order: OrderId) -> Result<OfferResponse, Reason> {
     let seen = async {
         while !node.market().orders().contains_key(&order) {

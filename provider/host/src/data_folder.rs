@@ -1,4 +1,5 @@
-//! A host's `data_dir`: its mark, the files that the daemon keeps there, and their checks.
+//! A host's `data_dir`: the files that the daemon keeps there, their checks, and the folder's mark. The mark is a file
+//! by which the daemon tells its own folder from an empty one, such as a mount point whose disk is missing.
 //!
 //! A daemon that finds the folder empty although it has had leases still runs, since only it can serve them or stop their
 //! billing. But it takes no new ones until the data is back or the owner has accepted the loss.
@@ -132,7 +133,7 @@ impl DataFolder {
         for name in self.databases().iter().map(String::as_str).chain(FOLDERS_BY_LEASE) {
             verify_writable(&self.file(name))?;
         }
-        // What is left to assign does not matter for reading.
+        // The files are opened only to see that they can be read, so the ranges of ports and addresses do not matter.
         PortLeases::open(self.file(PORTS), 0..=0)?;
         AddressLeases::open(self.file(ADDRESSES), Default::default())?;
         Ok(())
@@ -264,7 +265,8 @@ async fn report_faults(node: Arc<HostNode>, folder: DataFolder, shutdown: Shutdo
     let mut rounds = Periodic::starting_now(INTERVAL).until(&shutdown.token());
     while rounds.next().await {
         let marked = folder.verify_mark();
-        // The daemon's open files are those of the other folder, and it would overwrite the real ones.
+        // A marked folder has replaced the one from the start, as when a missing disk is mounted. The daemon still has
+        // the files of the old folder open, and would overwrite the real ones with its state.
         if marked.is_ok() && folder.identity().is_some_and(|now| Some(now) != opened) {
             tracing::warn!("data_dir is another folder now; ending, to be started again on it");
             return shutdown.begin();

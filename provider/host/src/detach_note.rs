@@ -31,13 +31,16 @@ impl DetachNote {
     #[must_use]
     pub fn has_run_since(&self, lease: LeaseId, words: &LeaseWords) -> bool {
         let Some(unbilled) = self.leases.get(&lease.0) else { return false };
-        // A later pause may be dated back beyond the note. An arbiter refunds seconds without ending a pause.
+        // A pause after the note may be dated back to before it, so `stopped_at` alone does not reveal that pause. But
+        // the end of the note's pause has raised the unbilled seconds. Under an arbiter's pause that proves nothing,
+        // since an arbiter refunds seconds without ending a pause.
         let was_refunded = words.unbilled > *unbilled && words.paused_by != ARBITER;
         match words.lease_state() {
             // A lease whose time was over was left as it was.
             Some(LeaseState::Active) => words.end > self.time,
             Some(LeaseState::Paused) => words.stopped_at > self.time || was_refunded,
-            // Its volumes may be kept. One that was never confirmed has stopped at its start.
+            // A closed lease matters too, since its volumes may be kept. A lease that was never confirmed has stopped
+            // at its start, and so has not run.
             Some(LeaseState::Closed) => {
                 let start = words.end.saturating_sub(words.duration.into());
                 words.stopped_at > self.time.max(start)
@@ -59,7 +62,8 @@ impl DetachNoteFile {
         Self(config.engine_dir().join(format!(".ionosphere-detached-{provider}")))
     }
 
-    /// Writes a note, unless there is one: no daemon has run here since, so the volumes are as old as that one says.
+    /// Writes a note, unless there is one already. An existing note means that no daemon has run here since it was
+    /// written, so it still tells the age of the volumes.
     ///
     /// # Errors
     /// When the disk refuses.

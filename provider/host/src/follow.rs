@@ -1,5 +1,7 @@
 //! Follows the chain: applies events to the market state, reads again what they made stale, and stores the result
 //! together with the follower's cursor.
+//!
+//! On a fast chain the follower *rests* while the daemon is idle: it waits for a log, and does not report each block.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,9 +28,8 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 const PRUNE_INTERVAL_BLOCKS: u64 = 1_000;
 /// Time without a new block after which the RPC is probed.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(20);
-/// The longest part of a rest after which state is still read at the followed block. Nodes that are no archives keep
-/// the state of 128 blocks, which are 25 seconds on the fastest chains. After this part of a rest, state is read at the
-/// newest block.
+/// For how long a resting follower's last block is still used to read state; after that the newest block is. Nodes that
+/// are no archives keep the state of only 128 blocks, which are 25 seconds on the fastest chains.
 const MAX_STATE_AGE: Duration = Duration::from_secs(15);
 /// The chain's time between two reads of the price feeds, whose answers change without a log of the market.
 const FEED_INTERVAL: Duration = Duration::from_mins(1);
@@ -49,6 +50,8 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
             Ok(update) => {
                 pending |= apply(&node, update);
                 if let Some(catch_up) = &mut catch_up {
+                    // While catching up after the start, finds the leases and bids that a store from a backup has
+                    // missed.
                     // The chain's clock may be ahead of this machine's, and the lease may have begun in this block.
                     let now = Timestamp::now().max(node.view().head.time() + Duration::from_secs(1));
                     catch_up.mark_missed_leases(&mut node.market(), now);

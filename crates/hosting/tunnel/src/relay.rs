@@ -18,6 +18,8 @@ use crate::traffic::Traffic;
 use crate::wire::{EndReason, Header, Kind, WireError};
 use crate::{Limits, TunnelError};
 
+// Each side ends its own direction with an end frame. A side that has sent `Finished` and later cannot take the peer's
+// data any more sends a second one, `Gone`. That frame is *late* if the stream has ended when it arrives.
 /// Size of one read, in bytes: at first, and after a read has filled the small buffer.
 const SMALL_BUFFER: usize = 16 * 1024;
 const LARGE_BUFFER: usize = 64 * 1024;
@@ -90,7 +92,9 @@ struct Relay<'a, L> {
     link_read_size: usize,
     /// Payload bytes of the current frame that are still to be read.
     frame_remaining: usize,
+    /// The reason in the end frame that this side has queued; `None` while it still sends.
     local_end: Option<EndReason>,
+    /// How the peer's direction ended; `None` while the peer still sends.
     remote_end: Option<EndReason>,
     /// Incoming data is dropped, because `local` is closed or the stream was aborted.
     discard_incoming: bool,

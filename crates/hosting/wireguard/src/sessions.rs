@@ -14,7 +14,8 @@ pub(crate) const MAX_PACKET: usize = 2_048;
 const OVERHEAD: usize = 32;
 /// Seconds between keepalives, which keep a path through NAT open.
 const KEEPALIVE: u16 = 25;
-/// Handshakes a second, above which a sender has to prove its address.
+/// Handshakes a second above which a sender has to prove its address. It gets a cookie there, and must repeat its
+/// handshake with that cookie.
 const HANDSHAKE_RATE: u64 = 100;
 
 /// Another member of the network.
@@ -76,6 +77,8 @@ impl Sessions {
     /// Passes on a packet of the container with the address `from`.
     pub(crate) fn route(&mut self, packet: &[u8], from: Ipv4Addr, output: &mut impl Output) {
         let Some(IpAddr::V4(to)) = Tunn::dst_address(packet) else { return };
+        // Bytes 12 to 15 of an IPv4 header are the source address: a container must not send as another one. A packet
+        // for a container on this machine is delivered without WireGuard.
         if packet[12..16] != from.octets() || output.deliver(packet, to) {
             return;
         }
@@ -113,7 +116,7 @@ impl Sessions {
             TunnResult::Done if !is_cookie => peer.endpoint = from,
             _ => return,
         }
-        // Packets that have waited for the handshake.
+        // Sends the packets that have waited for the handshake. An empty datagram asks the session for the next one.
         while session.time_since_last_handshake().is_some()
             && send(session.decapsulate(None, &[], &mut self.buffer), peer, output)
         {}
@@ -130,7 +133,8 @@ impl Sessions {
             Packet::PacketCookieReply(packet) => packet.receiver_idx,
             Packet::PacketData(packet) => packet.receiver_idx,
         };
-        // The last byte counts the sessions of a peer.
+        // The upper three bytes are the peer's position, as `start` gave it to `Tunn::new`. The lowest byte counts the
+        // sessions with that peer.
         Some(index as usize >> 8)
     }
 

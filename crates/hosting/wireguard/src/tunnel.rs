@@ -14,6 +14,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::interface::Interface;
 use crate::sessions::{MAX_PACKET, Output, Peer, Sessions};
 
+/// How often the sessions' timers for handshakes and keepalives are checked.
 const TICK: Duration = Duration::from_millis(250);
 
 /// A member of a network. It stops when this is dropped.
@@ -77,7 +78,8 @@ async fn read(interfaces: &[Arc<Interface>], buffer: &mut [u8]) -> (usize, io::R
 }
 
 async fn run(mut sockets: Sockets, secret: [u8; 32], peers: Vec<Peer>, connected: watch::Sender<Vec<bool>>) {
-    // Until then the first handshakes would be dropped.
+    // `Sockets::send` drops a datagram while the socket is not known to be writable, which would lose the first
+    // handshakes.
     drop(sockets.socket.writable().await);
     let mut sessions = Sessions::start(secret, &peers, &mut sockets);
     let mut ticks = tokio::time::interval(TICK);
@@ -97,7 +99,7 @@ async fn run(mut sockets: Sockets, secret: [u8; 32], peers: Vec<Peer>, connected
                     continue;
                 };
                 sessions.route(&packet[..length], sockets.interfaces[index].address, &mut sockets);
-                // The others come first next time.
+                // Moves this interface to the end, so that a busy container cannot starve the others.
                 sockets.interfaces.rotate_left(index + 1);
             }
             _ = ticks.tick() => {

@@ -1,4 +1,7 @@
-//! Chooses among the open orders.
+//! Chooses the open orders on which a provider bids. For each order the provider draws a *lot*, a fixed random number
+//! from 0 up to 1, and bids if the lot is below its *chance*, the probability that it has learned for such orders. The
+//! blocks in which an order takes bids are divided into *rounds*; the chance rises with each round while the order
+//! lacks competition.
 
 #[cfg(test)]
 mod tests;
@@ -52,7 +55,7 @@ pub enum AuctionResult {
     Matched {
         /// How many bids there were.
         bids: u32,
-        /// The winner's score, without the points for chance.
+        /// The winner's score, without the random component.
         winning_score: u64,
     },
     /// Nobody bid.
@@ -73,6 +76,7 @@ struct WatchedOrder {
     kind: OrderKind,
     /// The probabilities of bidding on the order, which are fixed when it is first seen.
     chance: Chance,
+    /// The chance in the latest round in which the order lacked competition; until then the usual chance.
     highest_chance: f64,
     own_score: Option<u64>,
 }
@@ -84,8 +88,8 @@ impl Bidder {
         Self { lots: Lots { seed }, chances: LearnedChances::default(), watched: BTreeMap::new() }
     }
 
-    /// The orders to bid on now, in this sequence and for as long as there is room. The provider offers the others again
-    /// with each block.
+    /// The orders to bid on now, in this sequence and for as long as there is room. The caller passes the remaining
+    /// orders again with each block.
     pub fn choose(&mut self, orders: &[OpenOrder], conditions: &Conditions) -> Vec<OrderId> {
         let mut drawn: Vec<&OpenOrder> =
             orders.iter().filter(|order| self.is_drawn(order, conditions)).collect();
@@ -126,6 +130,7 @@ impl Bidder {
         self.watched.keys().copied()
     }
 
+    /// Whether the order still needs a bid, and this provider's lot for it is below its chance.
     fn is_drawn(&mut self, order: &OpenOrder, conditions: &Conditions) -> bool {
         // A direct order cannot be lost to anybody.
         if order.is_direct() {

@@ -64,7 +64,8 @@ impl Observation {
         if !self.would_have_won {
             return shortfall;
         }
-        // Providers of 0.4.0 bid on everything. Their number must not drive out an offer that is better than all of theirs.
+        // Providers that run release 0.4.0 bid on every order, which makes `shortfall` small. The minimum keeps their
+        // many bids from lowering the chance of a provider whose offer is better than all of theirs.
         (shortfall * BETTER_OFFER_BOOST).max(MIN_BETTER_OFFER_BOOST)
     }
 }

@@ -1,4 +1,5 @@
-//! The daily budget for lost bids.
+//! The daily budget for lost bids. Each bid costs gas, so a provider that has lost more bids than its budget allows
+//! bids on a smaller share of the orders.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -6,7 +7,8 @@ use std::time::Duration;
 use crate::TARGET_BIDS;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-/// Far beyond its budget, a provider still bids on one in so many orders. If it stopped, a stranger could stop all.
+/// However many bids it has lost, a provider still bids on one in so many orders. If it stopped altogether, a stranger
+/// could silence every provider with orders that lead to no lease.
 const MAX_SLOWDOWN: usize = 8;
 
 /// The bids that a provider has lost within a day, beyond the usual ones for the orders that it has won.

@@ -106,6 +106,7 @@ fn check_attributes(wanted: u32, has: u32, tier: u8) -> Option<Ineligible> {
     if !missing.is_empty() {
         return Some(Ineligible::Compliance(missing));
     }
+    // The eight bits from bit 14 hold the worst trust tier that the order accepts; 0 accepts all.
     let lowest = (wanted >> 14) as u8;
     (lowest != 0 && tier > lowest).then_some(Ineligible::TrustTier { lowest, has: tier })
 }

@@ -146,6 +146,8 @@ fn price(rate: u128, max_rate: u128) -> u64 {
     MAX_POINTS - (rate * u128::from(MAX_POINTS) / max_rate) as u64
 }
 
+/// All points for the wanted place, and half for another zone of its area. A region has its area in the high byte and
+/// its zone in the low one; a wanted 0 means any.
 #[inline]
 fn region(wanted: u64, offered: u64) -> u64 {
     if wanted >> 8 == 0 {
@@ -159,11 +161,13 @@ fn region(wanted: u64, offered: u64) -> u64 {
     }
 }
 
+/// `field` is 0 without ratings, and otherwise the average × 100 + 1. An average of 5 gives all points.
 #[inline]
 fn rating(field: u64) -> u64 {
     if field == 0 { UNRATED_POINTS } else { (field.min(501) - 1) * 20 }
 }
 
+/// Trust tier 1 gives all points, and tier 7 none.
 #[inline]
 fn tier(tier: u64) -> u64 {
     if tier == 0 || tier > 7 { 0 } else { (7 - tier) * MAX_POINTS / 6 }

@@ -27,7 +27,8 @@ pub enum BidOutcome {
     New,
     /// The new bid replaced the bid of this provider.
     Replaced(ProviderId),
-    /// It was rejected: this provider's bid is at least as good, or is the bidder's own and cheaper or better.
+    /// The new bid was rejected, and the named provider keeps the slot. Either its bid scores at least as high, or it
+    /// is the bidder itself, which tried to raise its rate or lower its score.
     Outbid(ProviderId),
 }
 

@@ -1,4 +1,5 @@
-//! Collects signature shares over one root until they make a quorum. Shares are verified together, and only once
+//! Collects signature shares until they make a quorum, which is more than two thirds of the operators' weight. A share
+//! is one operator's BLS signature of the Merkle root of a block's results. Shares are verified together, and only once
 //! they could make a quorum. Invalid ones are dropped, so that a forged share does not exclude the operator's own.
 
 use std::collections::{BTreeMap, BTreeSet};

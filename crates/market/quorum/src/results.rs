@@ -1,5 +1,6 @@
-//! The results of all orders that share a closing block and a set: signing them, submitting them in batches, and
-//! finding a wrong result in another operator's share.
+//! The winning bids of all orders that share a closing block, in which their bidding ended, and a set, the operators of
+//! one era that may match them. An operator signs the Merkle root of these results; that signature is its *share*. This
+//! module signs results, submits them in batches, and finds a wrong result in another operator's share.
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::{IMatchTaskManager, Match, Quorum};

@@ -25,12 +25,15 @@ pub struct Operator {
     weights: Vec<Weight>,
 }
 
+/// An operator's weight in wei of SPON, which counts from the era `from` on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 struct Weight {
     from: u32,
     wei: u128,
 }
 
+/// The number of operators in the set from the era `from` on. The registry keeps a history of sets and of each
+/// operator's weights, and calls an index into such a history a *point*.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct SetPoint {
     from: u32,

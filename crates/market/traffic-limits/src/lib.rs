@@ -1,5 +1,5 @@
-//! The limits on a lease's network traffic, as a provider states them before an order. They are among its features,
-//! which every release passes on.
+//! The limits on a lease's network traffic, as a provider states them before an order. Each limit is one of the
+//! provider's *features*: strings such as `bandwidth-mbit=100`, which every release passes on.
 
 use std::collections::BTreeSet;
 
@@ -62,7 +62,8 @@ impl TrafficLimits {
         [CLOSED_PORTS, CONNECTIONS, BANDWIDTH, MONTHLY_TRAFFIC].iter().any(|name| feature.starts_with(name))
     }
 
-    /// What a tenant can count on whose lease may get either of the two.
+    /// Combines two statements into the stricter value of each limit: what a tenant can count on if either may apply to
+    /// its lease.
     #[must_use]
     pub fn strictest(self, other: Self) -> Self {
         let lowest = |one: Option<u32>, another: Option<u32>| one.into_iter().chain(another).min();

@@ -99,6 +99,7 @@ impl Access for ChainAccess {
         if state == LeaseState::None || HostId::of(&words) != self.node.host_id {
             return Ok(None);
         }
+        // For a pending lease, `end` is the deadline of its confirmation, and not the end of its paid time.
         let over = state != LeaseState::Pending && self.node.view().head.time() >= words.end();
         let open = state != LeaseState::Closed && !over;
         Ok(Some(LeaseParty { wallet: WalletId(words.wallet), open }))

@@ -34,6 +34,8 @@ impl LeaseDiagnosis<'_> {
         if serving >= usize::from(service.count) {
             return None;
         }
+
+        // The error of the last start, if it is about this service.
         let own = self.failure.filter(|failure| is_about(failure, service));
         // After these failures no process was started, so an earlier exit of a replica would mislead.
         let keeps = |failure: &&WorkloadFailure| {
@@ -42,6 +44,8 @@ impl LeaseDiagnosis<'_> {
         if let Some(failure) = own.filter(keeps) {
             return Some(failure_problem(failure));
         }
+
+        // Otherwise the state of a replica that does not serve is the explanation.
         let waiting = new().find(|replica| !serves(service, replica));
         let mut shown = waiting.map(|replica| replica_problem(service, replica));
         // Only the failure tells what the service has answered to the request that it has to pass.
@@ -52,6 +56,8 @@ impl LeaseDiagnosis<'_> {
         {
             unanswered.message.clone_from(&failure.message);
         }
+
+        // A known failure says more than "starting". With neither a replica nor a failure, the start is under way.
         let shown = shown.filter(|problem| problem.code != Problem::STARTING || own.is_none());
         let not_created = || problem(Problem::STARTING, "its image is being fetched and its containers made");
         Some(shown.or_else(|| own.map(failure_problem)).unwrap_or_else(not_created))

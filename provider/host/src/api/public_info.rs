@@ -71,15 +71,17 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
     }
 }
 
-/// The notice of a provider that drains. An owner can end and begin a drain without the daemon, which then still has
-/// the time of the earlier one. So a time that is long past is left out.
+/// The times of maintenance that a provider announces while it drains, that is, takes no new leases. An owner can end a
+/// drain and begin another without the daemon, which then still has the time of the earlier one. So a time that is a
+/// day or more in the past is left out.
 fn notice(view: &View, now: Timestamp) -> Notice {
     let maintenance_at =
         view.notice.maintenance_at.filter(|time| now < Timestamp::from_secs(*time) + days(1));
     Notice { maintenance_at, maintenance_until: view.maintenance_until(now).map(Timestamp::as_secs) }
 }
 
-/// What this host serves beyond the first release.
+/// The names of the optional parts of the lease API and of manifests that this host supports. The first release had
+/// none of them, so clients look here before they use one.
 #[must_use]
 pub fn features(node: &HostNode) -> Vec<String> {
     let config = node.config();

@@ -63,7 +63,7 @@ impl LeaseApiService {
         }
     }
 
-    /// The lease's facts as last read; read from the chain when they are not known yet.
+    /// The lease's facts, which are its state and terms on the chain, as last read. Reads them if they are not known.
     async fn facts(&self, lease: LeaseId) -> Result<LeaseFacts, ApiError> {
         let known = self.node.market().leases().get(&lease).and_then(|lease| lease.facts.clone());
         match known {
@@ -92,7 +92,7 @@ impl LeaseApiService {
         Ok(facts)
     }
 
-    /// Refuses a way into a sealed lease.
+    /// Refuses a shell, a copy or a connection for a sealed lease: one whose manifest locks even its tenant out.
     async fn require_unsealed(&self, lease: LeaseId) -> Result<(), ApiError> {
         let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
         if stored.is_some_and(|stored| stored.manifest().is_sealed()) {
@@ -102,8 +102,8 @@ impl LeaseApiService {
         Ok(())
     }
 
-    /// Refuses to run anything in a lease whose network is cut. These ways do not pass the firewall, and the lease is not
-    /// billed.
+    /// Refuses to run anything in a lease whose network the provider's owner has cut for abuse. Shells and forwarded
+    /// connections would bypass the firewall, and such a lease is not billed.
     fn require_uncut(&self, lease: LeaseId) -> Result<(), ApiError> {
         let Some(cut) = AbuseRecord::of(&self.node, lease).cut else { return Ok(()) };
         Err(ApiError::forbidden(Problem::ABUSE, cut.notice(true).message, "its logs and files can be read"))
@@ -187,6 +187,8 @@ impl LeaseService for LeaseApiService {
         manifest: SaltedManifest,
     ) -> Result<ManifestReceipt, ApiError> {
         let hash = manifest.hash();
+
+        // The lease has to be open, and the manifest has to be the one whose hash is on the chain.
         let mut facts = self.facts(lease).await?;
         if facts.manifest_hash != hash {
             // The tenant may have changed the manifest on chain just now.
@@ -208,6 +210,8 @@ impl LeaseService for LeaseApiService {
                 "send the manifest that was ordered, or change its hash on chain first (`iono update`)";
             return Err(ApiError::unprocessable("manifest_mismatch", message, hint));
         }
+
+        // The manifest has to fit the order and this host, and must not change a sealed lease.
         self.check_manifest(&facts, &manifest)?;
         let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
         // A tenant could otherwise change the files of a lease, and seal it afterwards.
@@ -217,6 +221,8 @@ impl LeaseService for LeaseApiService {
             let why = "a lease is sealed from its start, and its manifest then never changes";
             return Err(ApiError::conflict("sealed", why, "close the lease, and deploy again"));
         }
+
+        // Stores the manifest, and has the reconciler apply it.
         if stored.is_none() {
             self.await_restore_if_asked(lease, manifest.manifest()).await?;
         }

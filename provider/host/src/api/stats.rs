@@ -17,7 +17,7 @@ const MIN_FREE_BYTES: u64 = 16 << 20;
 
 type Measured = Option<(Instant, Vec<Usage>)>;
 
-/// Measures each lease once at a time, however many ask.
+/// Lets concurrent requests about one lease share one measurement, and caches it briefly.
 #[derive(Default)]
 pub(super) struct Measurements(Mutex<HashMap<LeaseId, Arc<tokio::sync::Mutex<Measured>>>>);
 
@@ -31,6 +31,7 @@ impl Measurements {
             |measured: &Measured| measured.as_ref().is_some_and(|(at, _)| at.elapsed() < CACHE_TTL);
         let slot = {
             let mut all = self.0.lock();
+            // Forgets the leases for which no request is under way and whose measurement is too old.
             all.retain(|_, slot| {
                 Arc::strong_count(slot) > 1 || slot.try_lock().is_ok_and(|last| is_fresh(&last))
             });

@@ -24,7 +24,7 @@ use crate::market::lease_times::LeaseTimes as _;
 use crate::node::HostNode;
 use crate::public_addresses::{self, IngressName, PublicAddress};
 
-/// For how long a tenant is warned of a restore. It may not look every day.
+/// For how long a tenant is warned that its volumes went back to a backup. The tenant may not look every day.
 const RESTORE_WARNING: Duration = days(7);
 
 /// Builds a lease's status.
@@ -48,6 +48,7 @@ pub fn status(
         close_reason: words.close_reason().filter(|reason| *reason != CloseReason::None),
         paused_reason: (state == LeaseState::Paused)
             .then(|| paused_reason(words.paused_by, manifest.is_some())),
+        // `settled_to` is 0 until the provider confirms. Until then `end` is only the deadline for that.
         started_at: (words.settled_to != 0).then(|| facts.start().as_secs()),
         ends_at: (words.settled_to != 0).then_some(words.end),
         seconds_left,
@@ -92,8 +93,8 @@ fn volumes_restored_to(node: &HostNode, lease: LeaseId) -> Option<u64> {
     (Timestamp::now() < restore.noticed_at + RESTORE_WARNING).then_some(restore.backup_at.as_secs())
 }
 
-/// Shows the owner's decision against a lease as the problem of every service, since clients of all releases show
-/// those.
+/// Shows that the provider's owner has cut the lease's network or no longer serves its tenant. It appears as the
+/// problem of each service, since clients of all releases show that field.
 fn name_abuse(abuse: &AbuseRecord, runs: bool, status: &mut LeaseStatus) {
     if let Some(cut) = &abuse.cut {
         status.paused_reason.take_if(|reason| *reason != PausedReason::Arbiter);
@@ -222,6 +223,7 @@ fn services(
     manifest.services.iter().map(of).collect()
 }
 
+/// Whether the engine runs a replica only to restore the service's volumes. That is none of the tenant's replicas.
 fn has_stand_in(service: &ObservedService) -> bool {
     service.replicas.iter().any(|replica| replica.manifest_hash == runtime::volumes::STAND_IN_HASH)
 }

@@ -19,7 +19,8 @@ pub fn why_not(
     eligibility::why_not(order, &listed, profile, machine).map(|why| reason(&why))
 }
 
-/// Why the provider's own machines, with this region and these tiers, do not meet an order that its record meets.
+/// Why the provider must decline an order although the order book would accept its bid: its record in the registry
+/// claims a region or tiers that the order requires, while its own machines have only `region` and `tiers`.
 #[must_use]
 pub fn outdated_claim(
     order: &OrderWords,

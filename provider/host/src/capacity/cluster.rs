@@ -1,5 +1,6 @@
-//! The offer of a Kubernetes cluster and the free capacity of each of its machines. Running leases count on the
-//! machine on which they run; for reserved ones the packer finds a place.
+//! The offer of a Kubernetes cluster and the free capacity of each of its machines. A claim is an order or a lease that
+//! holds capacity. A running lease counts on the machines on which it runs. Any other claim counts on the machines that
+//! the packer, the function `place`, would choose for it.
 
 use iono_placement::{Capacity, NodeCapacity, place};
 use iono_primitives::attributes::Compute;
@@ -69,6 +70,7 @@ pub(super) fn free(offer: &MachineOffer, claims: &[Claim<'_>], except: Option<Le
         }
     }
     for claim in claims {
+        // A lease that has CPU on some machine runs, and was subtracted above.
         let there: u64 =
             offer.machines.iter().filter_map(|machine| Some(machine.leases.get(&claim.lease)?.cpu)).sum();
         if there == 0 {

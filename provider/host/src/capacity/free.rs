@@ -123,7 +123,8 @@ impl FreeCapacity {
         }
     }
 
-    /// The GPUs that a lease gets. One that began before an upgrade may know them by their former name.
+    /// The GPUs that a lease gets. A lease that began under an earlier release may name their model as that release
+    /// did, so the cards' former names count if the present ones do not fit.
     ///
     /// # Errors
     /// The number and model of the missing GPUs.

@@ -75,13 +75,15 @@ impl Assignment {
         self.target.terms
     }
 
-    /// When the parts of the slot begin, if its plan was known at this unix time.
+    /// When the phases of the slot begin. `known` is the unix time at which the plan became known; from version
+    /// `SPEED_RULES` of the rules on, a late plan delays the phases.
     #[must_use]
     pub fn times(&self, known: u64) -> SlotTimes {
         self.slots.times_from_seed(self.slot, if self.rules < SPEED_RULES { 0 } else { known })
     }
 
-    /// Admits requests that an operator with a seat has signed. Under the earlier rules they need no signature.
+    /// Admits requests that an operator with a seat has signed. Before version `SPEED_RULES` of the rules, a request
+    /// may also have no signature.
     ///
     /// # Errors
     /// 403.

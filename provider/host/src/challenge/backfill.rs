@@ -1,6 +1,6 @@
-//! Decides whether the history of challenges or bidding comes first on an endpoint with a rate limit. No challenge is
-//! answered before the history is read, and that costs stake. So it waits for bids only while the market has no Slark
-//! operator.
+//! Decides what goes first on an RPC endpoint with a rate limit: the backfill, which reads the past logs about
+//! challenges, or the requests for bids. The provider can answer no challenge until the backfill is done, and that
+//! costs stake. So the backfill runs in the background only while the market has no Slark operator.
 
 use std::time::{Duration, Instant};
 

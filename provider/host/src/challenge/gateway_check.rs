@@ -23,7 +23,7 @@ use crate::node::HostNode;
 const SLOT: u64 = 0;
 /// Time for solving a puzzle. The puzzle's size is chosen to fit this time.
 pub const SOLVE_TIME: Duration = Duration::from_secs(300);
-/// The container is removed after the time that the gateway names, within these bounds.
+/// Lower and upper bound of a check's duration. The gateway names the duration, after which the container is removed.
 const MAX_TIME: (Duration, Duration) = (Duration::from_secs(600), Duration::from_secs(3_600));
 /// Timeout for the gateway's first request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -64,7 +64,7 @@ async fn answer(
     let room = node.challenge_room.try_take(&node.free_beside_leases(), &needs).map_err(Error::msg)?;
     let room = room.context("another check is not over yet")?;
     let (runtime, source) = (engine.open().await?, RunnerSource::find(&node.config())?);
-    // A killed daemon may have left one.
+    // A killed daemon may have left the container of an earlier check.
     container::remove_all(&*runtime, None).await?;
     let solve = async {
         let address = container::start_one(&*runtime, &source, SLOT, puzzle).await?;

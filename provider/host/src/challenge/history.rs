@@ -1,5 +1,6 @@
-//! Which old blocks a provider needs for its challenges. Before its own proposal these are only those about operators
-//! and rules, and the latest reports, after which a late one changes nothing.
+//! Which old blocks a provider has to read for its challenges. All blocks since its proposal, by which it applied to
+//! the registry, are needed. Of earlier blocks only those that the contracts list are: the blocks about operators and
+//! rules, and those with the last era's reports of slots, after which a late report changes nothing.
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
@@ -26,6 +27,9 @@ pub(super) async fn needed_blocks(
     // A re-org can move the proposal. These blocks are not scaled on a fast chain: the limit has to be the same at each
     // start, since a lower one makes the follower read the whole chain again.
     let until = proposed.saturating_sub(finality_depth);
+
+    // `ChallengeManager` lists the blocks of its reports by era. The list of era 0 also has the versions of the rules,
+    // so it is always read. Of the others, the last one that begins before `until` is read.
     let era = ISlarkRegistry::new(*registry, chain).currentEra().call().await?.saturating_to::<u16>();
     let Some(mut reports) = event_blocks(chain, domain.manager, (0..=era.into()).collect()).await? else {
         return Ok(None);
@@ -34,6 +38,8 @@ pub(super) async fn needed_blocks(
     blocks.extend(
         reports.into_iter().rfind(|era| era.first().is_some_and(|first| *first < until)).unwrap_or_default(),
     );
+
+    // These contracts list their blocks about rules and operators under the subject 0.
     for contract in book.challenge_rules.into_iter().chain([*registry]) {
         let Some(lists) = event_blocks(chain, contract, vec![0]).await? else { return Ok(None) };
         blocks.extend(lists.into_iter().flatten());

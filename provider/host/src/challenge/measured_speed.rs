@@ -1,4 +1,6 @@
-//! The speed that a round shows. A light node's claims may be false, so its time is limited, and the median limits the result.
+//! Computes the speed of this provider's cores from a round, in which each part of a challenge works for a fixed time.
+//! A part on a light node may lie about its work. So a part's processor time counts only up to what its cores had in
+//! the round, and the result is at most the median speed of the parts.
 
 use std::time::Duration;
 

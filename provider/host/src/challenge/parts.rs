@@ -1,5 +1,6 @@
-//! The task of a provider with a speed. It is split among what is free on the provider's machines and light nodes, and
-//! split again whenever a part is lost, for as long as the operators ask.
+//! Works on the challenge of a provider that has registered a speed for its cores. Its task, the amount of hardware to
+//! prove, is split into parts among what is free on the provider's machines and light nodes. It is split again whenever
+//! a part is lost, for as long as the Slark operators ask about it.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -39,12 +40,14 @@ impl Challenges {
     /// Works on the challenge of a slot until all operators have asked. When the daemon ends meanwhile, its own containers
     /// stay, and the next start continues with them.
     pub(super) async fn work_in_parts(&self, slot: &ActiveSlot, terms: Terms) {
-        // Otherwise a rival could take the rewards of an era with one short lease.
+        // With `needs_pass`, the provider loses rewards if a lease excuses it from this task. So no new lease may begin
+        // meanwhile. Otherwise a rival could take the rewards of an era with one short lease.
         let _priority = terms.needs_pass.then(|| self.node.challenge_room.go_first());
         let task = tokio::select! {
             task = slot.puzzle() => task,
             () = is_over(slot) => return,
         };
+        // The attempts that each light node has lost; `None` stands for the provider's own machines.
         let mut faults: HashMap<Option<LightNodeId>, u8> = HashMap::new();
         while let Some(interruption) = self.attempt(slot, terms, task, &faults).await {
             let reason = interruption.reason();
@@ -134,6 +137,7 @@ impl Challenges {
         })
     }
 
+    /// Solves `all` parts, of which `own` run on this provider's machines, and answers rounds until a part is lost.
     #[allow(clippy::type_complexity)]
     async fn hold(
         &self,

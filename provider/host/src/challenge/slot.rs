@@ -185,6 +185,7 @@ impl ActiveSlot {
 
     /// When the containers are removed: all operators have asked by then.
     pub(super) fn work_ends_at(&self) -> u64 {
+        // A task with terms is asked about in rounds, and gets one more turn after the last question.
         let turns = u64::from(self.assignment.terms().is_some());
         (self.times.last_question() + turns * self.times.turn).min(self.times.end)
     }

@@ -121,6 +121,7 @@ fn parts_of(size: Size, machines: &[(Option<String>, Size)]) -> Result<Vec<(Opti
     Ok(parts.into_iter().enumerate().map(puzzle).collect())
 }
 
+/// Starts a container for each part, has all of them solve their puzzles, and verifies their answers.
 async fn solve(
     config: &Config,
     runtime: &dyn Runtime,
@@ -138,6 +139,8 @@ async fn solve(
         addresses.into_iter().zip(parts).map(|(address, (_, puzzle))| solve(address, *puzzle)).collect();
     let solved = try_join_all(solved).await?;
     let solved_ms = millis(solving.elapsed());
+
+    // Asks until one answer proves all resources, at most `QUESTIONS` times.
     let pace = Pace { speed: config.runtime.challenge_speed.unwrap_or(MIN_SPEED), work_ms: WORK_MS };
     let mut questions = 0;
     let (found, missing, response) = loop {
@@ -149,6 +152,8 @@ async fn solve(
             break (found, missing, response);
         }
     };
+
+    // Adds up the parts' last answers for the report.
     let sum = |of: fn(&Findings) -> u64| found.iter().map(of).sum::<u64>();
     let (tasks, busy_ms) = (sum(|part| part.tasks), sum(|part| part.busy_ms.into()));
     let findings = Findings {

@@ -29,6 +29,7 @@ const BASIS_POINTS: u64 = 10_000;
 /// What a lease has earned since its last settlement, less the market's fee.
 #[must_use]
 pub fn unsettled(words: &LeaseWords, now: u64) -> U256 {
+    // The lease is not confirmed yet, so billing has not begun.
     if words.settled_to == 0 {
         return U256::ZERO;
     }
@@ -57,7 +58,7 @@ fn sources_of<'a>(node: &'a HostNode, leases: &'a KnownLeases) -> Sources<'a> {
 
 /// Records the logs of the blocks before `end`, which have to be final.
 pub(crate) async fn record_final_logs(node: &HostNode, end: u64) -> Result<()> {
-    // The logs are those of its gateway.
+    // The settlements and slashes that a light node sees are those of its gateway's provider.
     if node.is_light_node() {
         return Ok(());
     }

@@ -125,8 +125,9 @@ impl Records {
         Ok(())
     }
 
-    /// Records a settlement. A settlement counts for the days on which the lease has run, if the records know when the
-    /// one before it ended.
+    /// Records a settlement that pays `net` for the time up to `until`. The amount is spread over the days since the
+    /// previous settlement. `is_covered` says that the records have all settlements of the lease, so that the first one
+    /// counts from the lease's start. Otherwise the first one counts wholly for the day of `until`.
     pub(super) fn add_settlement(
         &mut self,
         lease: LeaseId,
@@ -165,7 +166,8 @@ impl Records {
             return U256::ZERO;
         };
         if !self.covers(lease) {
-            // Its earlier rates are unknown.
+            // The records lack some settlements, and the lease's earlier rates are unknown. So its whole time is
+            // estimated at the present rate.
             return unsettled(&LeaseWords { settled_to: facts.start().as_secs(), ..words }, now);
         }
         let settled = self.leases.get(&lease.id).copied().unwrap_or_default();

@@ -86,7 +86,7 @@ impl Host {
     async fn check(self, slot: u64, ends_at: u64, session: Arc<Session>) {
         let Self { node, engine, token } = &self;
         let config = node.config();
-        // Operators count them as free cards, and would find too few.
+        // Operators count the cards that are registered for light nodes as free ones, and would find too few here.
         if config.subnet.as_ref().is_some_and(|subnet| subnet.lends.gpus.is_some_and(|gpus| gpus > 0)) {
             return session.fail("light_nodes", "the cards of light nodes cannot be measured".to_owned());
         }

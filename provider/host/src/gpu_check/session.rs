@@ -1,5 +1,8 @@
-//! One check with all its operators. In each phase it waits for their nonces, and has all cards work on what depends
-//! on them. Then each operator chooses its own rows and walks, so that nobody can try several choices.
+//! One check of a provider's GPUs, which all its Slark operators share. It has two phases: the cards compute products,
+//! and then walk through their memory. In each phase the session collects a random nonce from each operator, and the
+//! cards work on input that depends on all nonces, and commit to their results. Afterwards each operator asks for an
+//! opening: the rows and walks that it chooses, to verify them. It may ask once for each card, so that nobody can try
+//! several choices.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -48,7 +48,7 @@ pub async fn run(
         Ok(GpuTrial { provider, model: runners.model, cards })
     };
     let shown = taken.needed.run_until_cancelled(trial).await;
-    // A lease must not wait for ever.
+    // With a cancelled token the removal is tried only once, since a lease may be waiting for the cards.
     let once = CancellationToken::new();
     once.cancel();
     container::remove(runtime, &once).await;

@@ -1,5 +1,6 @@
-//! Trial containers. When a lease's container does not start, one of the provider's own shows whose fault that is.
-//! A machine that fails does not bid, and a card that fails is withdrawn, until a later trial passes.
+//! Trial containers. When a lease's container does not start, the provider starts a container of its own. If that fails
+//! too, the fault is the provider's and not the tenant's. A machine whose trial fails does not bid, and a card whose
+//! trial fails is withdrawn from the offer, until a later trial passes.
 
 use std::time::Duration;
 

@@ -36,7 +36,7 @@ pub enum StepError {
     /// The chain did not say whether the lease was extended.
     #[error(transparent)]
     Unread(#[from] ReadError),
-    /// The step was chosen by an end that no longer holds.
+    /// The step was due to the lease's end, and the lease has been extended since.
     #[error("the lease was extended since it was read")]
     Extended,
     /// The market or the tenant does not let the provider close a lease whose workload has ended.
@@ -144,6 +144,8 @@ pub async fn apply(
     manifest
         .check_fits(&facts.spec.resources, &facts.spec.groups)
         .map_err(|error| refused(error.to_string()))?;
+
+    // Makes the workload from the manifest, with this host's image for a function's runner and its GPUs.
     let mut workload = Workload::from_manifest(lease, format!("{:#x}", facts.manifest_hash), manifest);
     for service in &mut workload.services {
         service.wallet = Some(facts.wallet());
@@ -162,12 +164,18 @@ pub async fn apply(
         // Stored before a container uses them, so that they are not assigned again after a crash.
         node.save().await.map_err(|error| StepError::Routes(error.to_string()))?;
     }
+
+    // Routes and limits on traffic are in place before any container starts.
     set_routes(node, lease, sent).await?;
     crate::traffic::enforce(node).await?;
     node.ended_leases.remove(lease);
     fail_point("host.apply.routed");
+
+    // A challenge or a check of GPUs that holds the lease's resources has to end first.
     node.challenge_room.give_way(|| node.free_beside_leases()).await;
     node.gpu_room.give_way(|| node.free_beside_leases()).await;
+
+    // Starts the containers, unless another manifest comes or the lease ends meanwhile.
     let updater = RouterUpdater(Arc::clone(node));
     let start = async {
         let _turn = Turn::wait(node, lease).await;

@@ -1,4 +1,5 @@
-//! Lets the runner of a function use an idle core beyond the small share that its lease rents. Calls pay for that.
+//! Lets the runner of a function use an idle core beyond the small share that its lease rents. The price of the
+//! function's calls pays for that core, so a workload that could compute without calls must not get it.
 
 use iono_runtime::{Service, Workload};
 
@@ -8,7 +9,8 @@ use crate::runner_source::{FUNCTION_RUNNER, FUNCTION_RUNNER_IMAGE};
 const SHARED_CPU_MILLIS: u32 = 20;
 const BURST_CPU_MILLIS: u32 = 1_000;
 
-/// Raises the limit if only this provider's node can give the lease work. The node checks the price of calls.
+/// Raises the CPU limit if only this provider's node of the function can give the lease work. That node checks that
+/// calls are paid for.
 pub(super) fn allow_for_runner(workload: &mut Workload) {
     // A second service could send calls that nobody pays for.
     if let [service] = workload.services.as_mut_slice()

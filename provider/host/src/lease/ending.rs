@@ -20,8 +20,8 @@ const OUTPUT_RETENTION_FACTOR: u32 = 24;
 /// How often a step that waits looks at its lease.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// How long a lease's volumes are kept: what the offer states, but not longer than the lease ran or an hour.
-/// So a short lease cannot block a large disk for a day.
+/// How long a lease's volumes are kept: as long as the lease ran and at least an hour, but never longer than the offer
+/// states. So a short lease cannot block a large disk for a day.
 #[must_use]
 pub fn retention(offered: Duration, ran: Duration) -> Duration {
     offered.min(ran.max(MIN_RETENTION))
@@ -44,8 +44,9 @@ pub(super) fn is_closed_by_tenant(facts: &LeaseFacts) -> bool {
     facts.words.close_reason() == Some(CloseReason::TenantClosed)
 }
 
-/// Whether a close by the tenant leaves the volumes. A service's controller also closes a replica whose provider it cannot
-/// reach, and those volumes then have the only copy of the latest writes. It deletes the ones that it has saved.
+/// Whether the volumes are kept even after a close by the tenant. That holds for the replicas of a service. Its
+/// controller also closes a replica whose provider it cannot reach, and those volumes then have the only copy of the
+/// latest writes. The controller itself deletes the volumes that it has saved.
 #[must_use]
 pub fn volumes_outlast_close(manifest: &LeaseManifest) -> bool {
     restore_source(&manifest.services) == Some(RESTORED_BY_CONTROLLER)

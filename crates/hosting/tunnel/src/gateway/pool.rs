@@ -1,5 +1,6 @@
-//! The pool of one light node's data connections: idle connections, waiting visitors, and how many more to
-//! request.
+//! The pool of one light node's data connections. Each visitor's stream needs one, and only the light node (the
+//! tunnel's client) can open them. So the pool keeps a few idle, queues the visitors that find none, and says how many
+//! more the gateway should request.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -31,6 +32,7 @@ struct Inner {
     waiting: VecDeque<oneshot::Sender<PooledConnection>>,
     /// Idle and busy connections.
     total: usize,
+    /// Connections that were requested from the light node and have not arrived yet.
     requested: usize,
     requested_at: Option<Instant>,
     /// The lowest number of idle connections since the last [`Pool::trim`]: that many were never needed.
@@ -81,7 +83,7 @@ impl Pool {
         limits.streams + limits.idle_connections
     }
 
-    /// Adds a new connection; returns it when the pool is full or closed.
+    /// Adds a new connection. A full or closed pool rejects it, and gives it back to the caller.
     pub(super) fn add(self: &Arc<Self>, link: Link) -> Option<Link> {
         {
             let mut inner = self.inner.lock();

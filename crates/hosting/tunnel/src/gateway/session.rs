@@ -40,8 +40,10 @@ struct State {
 /// State that exists only while the client is connected.
 #[derive(Clone)]
 pub(super) struct ActiveConnection {
+    /// Random id of this control connection. Data connections name it, so that those of an earlier one are refused.
     pub(super) epoch: u64,
     pub(super) pool: Arc<Pool>,
+    /// Messages for the light node's daemon that wait to be sent.
     pub(super) outbox: mpsc::Sender<Bytes>,
     pub(super) address: SocketAddr,
     /// Cancelled to end the control connection, such as when another one replaces it.

@@ -21,7 +21,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Datagrams are written in batches of up to about this many bytes.
 const MAX_BATCH: usize = 64 * 1024;
 
-/// Serves the port until the future is dropped.
+/// Serves the port until the future is dropped. `open` is the encoded frame that opens the stream.
 pub(super) async fn serve(session: Arc<Session>, socket: UdpSocket, open: Vec<u8>, limits: Arc<Limits>) {
     let flows = Mutex::new(FlowTable::new(
         limits.flows,

@@ -1,4 +1,5 @@
-//! The blobs of a lease's wallet. The chain says which wallet that is, and no request does.
+//! Uploads and reads blobs: image layers and inputs that a tenant sends, named by their digest. They belong to the
+//! lease's wallet, its escrow account. The wallet is read from the chain and never from a request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,7 +71,7 @@ impl LeaseApiService {
     }
 
     /// Unpacks a blob with the image's `tar`, which does less for each file than the engine. Returns `false` if the
-    /// image has none, or if that fails where the engine may not.
+    /// image has no `tar` or that `tar` fails, so that the caller can let the engine try.
     pub(super) async fn unpack_blob_by_image(
         &self,
         lease: LeaseId,

@@ -131,7 +131,7 @@ impl LeaseApiService {
 
     /// Ends an archive when its volumes are to be deleted.
     pub(super) fn while_kept(&self, lease: LeaseId, archive: iono_runtime::ByteStream) -> ByteStream {
-        // An engine removes nothing while it is read.
+        // An engine does not remove volumes while they are read, so a slow download would keep them beyond their time.
         let node = self.node.clone();
         let archive = archive
             .map(move |piece| {

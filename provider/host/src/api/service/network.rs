@@ -1,4 +1,5 @@
-//! Joining, showing and leaving private networks.
+//! Joining, showing and leaving private networks, in which leases at several providers reach each other over WireGuard.
+//! Each lease has a `number` in its network, which determines its addresses there.
 
 use std::collections::HashSet;
 use std::net::{IpAddr, SocketAddr};
@@ -24,10 +25,14 @@ impl LeaseApiService {
         }
         self.facts(lease).await?;
         let address = self.public_address().await?;
+
+        // A request without peers keeps the earlier ones, if the lease keeps its number.
         let earlier = || network::membership(node, lease).filter(|known| known.member.number == number);
         let peers = peers.or_else(|| Some(earlier()?.peers)).unwrap_or_default();
         check_peers(number, &peers, address)
             .map_err(|why| ApiError::unprocessable("bad_network", why, ""))?;
+
+        // Records the membership with the lease's key and a UDP port.
         let announced = network::membership(node, lease).map(|known| known.member.public_key);
         let public_key = iono_wireguard::public_key(node.manifests.network_key(lease, announced)).into();
         let member = |port| NetworkPeer { number, public_key, endpoint: SocketAddr::new(address, port) };
@@ -38,6 +43,8 @@ impl LeaseApiService {
             .await;
         joined.map_err(|error| ApiError::conflict("no_port", format!("no UDP port is free: {error}"), ""))?;
         node.save().await.map_err(|error| ApiError::internal(&error))?;
+
+        // Containers that run already get their interfaces at once.
         let observed = node.runtime.observe().await.map_err(|error| api_error(&error))?;
         if let Some(seen) = observed.iter().find(|seen| seen.lease == lease) {
             self.reconciler.networks.apply(node, seen).await.map_err(|error| api_error(&error))?;
@@ -82,8 +89,8 @@ impl LeaseApiService {
     }
 }
 
-/// Checks the addresses of a lease's peers. The provider sends to its tenant's peers, so those are on the internet
-/// unless the provider itself is not.
+/// Checks the addresses of a lease's peers. The provider sends packets to whatever addresses the tenant names. So they
+/// have to be public, unless the provider's own address, `own`, is private too.
 fn check_peers(number: u8, peers: &[NetworkPeer], own: IpAddr) -> Result<(), String> {
     if peers.len() >= NetworkRequest::MAX_MEMBERS {
         return Err(format!("a network has at most {} leases", NetworkRequest::MAX_MEMBERS));

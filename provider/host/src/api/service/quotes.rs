@@ -1,4 +1,5 @@
-//! Prices new terms of a lease for its tenant (SP-23).
+//! Prices new terms of a lease for its tenant (SP-23). The result is a quote: a signed rate for the new resources, with
+//! which the tenant can update the lease on the chain until the quote expires.
 
 use std::time::Duration;
 
@@ -33,9 +34,11 @@ impl LeaseApiService {
             let message = format!("the provider gives lease {lease} no new terms");
             return Err(ApiError::conflict("no_quote", message, "`iono status` says why; order elsewhere"));
         }
-        // An update settles all past time, so downtime before it could not be given back any more.
+        // No quote is given while the tenant is owed downtime. An update settles all past time, so downtime before it
+        // could not be given back any more.
         let unrefunded = self.node.market().leases().get(&lease).map(|known| known.downtime.unrefunded());
-        // Free seconds that make up for settled downtime would be free at any new size.
+        // Downtime that was already settled is made up for by free seconds in the future. They count as owed too, since
+        // after an update they would be free at any new size.
         let free_until = facts.words.free_until();
         let now = self.node.view().head.time().max(Timestamp::now());
         let owed = unrefunded.unwrap_or_default() + free_until.saturating_duration_since(now);
@@ -48,6 +51,8 @@ impl LeaseApiService {
                 "try again when the provider has given them back",
             ));
         }
+
+        // The new rate, which has to be within the tenant's limit.
         let max_rate = request.max_rate.as_deref().map(str::parse::<u128>).transpose();
         let max_rate = max_rate
             .map_err(|_| ApiError::bad_request("max_rate is no decimal number of 1e-18 tokens per second"))?
@@ -61,6 +66,8 @@ impl LeaseApiService {
             let message = format!("price: {rate} tokens asked here, {most} at most offered");
             return Err(ApiError::conflict("no_quote", message, "offer more, or ask for less"));
         }
+
+        // A lease must not change its size during a challenge that needs the free hardware.
         let expiry =
             self.node.view().head.time().max(Timestamp::now()) + self.node.config().money.quote_expiry.0;
         let blocked = self.node.challenge_room.blocks_quote(Timestamp::now(), expiry);

@@ -1,4 +1,6 @@
-//! Snapshots of a lease's volumes, and their restore before its first start.
+//! Snapshots of a lease's volumes, and their restore before its first start. Both take a hold, which keeps the
+//! reconciler from starting or changing the workload meanwhile. Kept volumes are those that stay readable for a while
+//! after the lease's end.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +28,7 @@ impl LeaseApiService {
             self.stop_workload(&workload).await?;
         }
         let archive = self.archive_of(&workload).await?;
-        // The archive owns the hold, which so ends with it.
+        // The closure moves the hold into the stream, so that the hold lasts until the stream is dropped.
         Ok(stream::outgoing(archive.inspect(move |_| _ = &hold).boxed()))
     }
 

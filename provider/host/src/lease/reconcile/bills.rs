@@ -150,7 +150,8 @@ impl Reconciler {
 
     /// Remembers that the present manifest works here. A workload can also recover without a step.
     pub(super) fn note_ready(&self, lease: &Lease, facts: &LeaseFacts, now: &LeaseSnapshot) {
-        // An earlier release did not remember it, and lost records cannot. Such a lease must not be given up for a
+        // A lease whose downtime was never counted comes from an earlier release or from lost records, so nothing says
+        // which manifest has worked. The present one is assumed to have, since the lease must not be given up for a
         // fault of the machine.
         let may_have_worked = now.has_run || (now.start > Timestamp::EPOCH && now.records_since > now.start);
         if lease.downtime.counted_at().is_none() && may_have_worked {

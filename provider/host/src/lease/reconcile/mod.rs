@@ -41,7 +41,7 @@ use progress::Progress;
 
 /// Precision of `last_running`, to avoid a write on every pass.
 const RUNNING_PRECISION: Duration = Duration::from_secs(10);
-/// Longest time for which an idle host does not ask its engine. It would bid on if the engine failed meanwhile.
+/// Longest time for which an idle host does not ask its engine. If the engine fails meanwhile, the host still bids.
 const MAX_IDLE_PAUSE: Duration = Duration::from_secs(5);
 /// Time for which a pass waits for the chain before it looks after the workloads without it.
 const SLOW_REFRESH: Duration = Duration::from_secs(2);
@@ -57,7 +57,7 @@ pub struct Reconciler {
     count_file: CountFile,
     /// The note of `detach` that was last compared with the chain.
     checked_note: Mutex<Option<DetachNote>>,
-    /// When a service note was last due.
+    /// When the service note was last due: a file beside the volumes, whose time reveals a restored backup.
     noted_at: Mutex<Option<Instant>>,
     tasks: TaskTracker,
     token: CancellationToken,
@@ -211,6 +211,8 @@ impl Reconciler {
         due
     }
 
+    /// This host's leases that still need work. That includes closed ones until their workload is removed, their rent
+    /// is settled, and their volumes are no longer kept.
     fn open_leases(&self) -> Vec<Lease> {
         let mine = |lease: &&Lease| (!lease.is_done() || lease.kept.is_some()) && self.node.serves(lease);
         self.node.market().leases().values().filter(mine).cloned().collect()

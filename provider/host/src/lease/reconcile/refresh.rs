@@ -36,6 +36,8 @@ impl Reconciler {
                 // The lease may have gone to another provider.
                 let facts = facts.filter(|facts| self.node.host_id.includes(facts.host()));
                 self.node.market().finish_read(read, |lease| {
+                    // `sent_in` is the block of this host's own last change of the lease. Until that block is followed,
+                    // the facts may lack the change, so the lease stays stale and is read again.
                     lease.sent_in = lease.sent_in.filter(|block| head < *block);
                     lease.stale = awaited || lease.sent_in.is_some();
                     lease.terms_stale = facts.is_none();

@@ -1,4 +1,7 @@
-//! Notices that the volumes are those of a backup, and tells their tenants.
+//! Notices that the volumes are those of a backup, and tells their tenants. Two files beside the volumes reveal that.
+//! The detach note is written by `provider detach` when it pauses the leases: if a lease has run since, the folder is a
+//! copy. The service note is a time that the running daemon renews each minute, and also stores with each lease as
+//! `served_at`: if the note is older than that, the volumes have gone back in time.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -144,8 +147,9 @@ impl Reconciler {
     }
 }
 
-/// The stored manifest of a lease, unless a restore has brought back an outdated one. That is not started, and would pass
-/// for the tenant's failure to send the present one. It stays stored, since volumes are kept only with their manifest.
+/// The stored manifest of a lease, unless a restore has brought back an outdated one. An outdated manifest is not
+/// started, and would make it look as if the tenant had failed to send the present one. So it is treated as lost. It
+/// stays stored, since volumes are kept only with their manifest.
 pub(crate) async fn usable_manifest(
     node: &HostNode,
     lease: LeaseId,

@@ -35,6 +35,8 @@ impl Reconciler {
             self.drop_missing(lease, observed).await;
             return;
         };
+
+        // Gathers the lease's present state from the chain's facts, the manifest and the engine.
         let manifest = match observed {
             Some(_) => usable_manifest(&self.node, lease.id).await,
             None => Err(RuntimeError::Unreachable("it was not asked".to_owned())),
@@ -45,6 +47,8 @@ impl Reconciler {
         let manifest = manifest.ok().flatten();
         let is_first_pass = self.progress().get(&lease.id).is_none_or(|progress| !progress.was_routed);
         let seen = observed.and_then(|observed| observed.get(&lease.id));
+
+        // Records what that state says about the machine, and counts the downtime.
         self.note_breakage(lease, &now);
         if now.state != LeaseState::Closed {
             self.note_ready(lease, &facts, &now);
@@ -52,6 +56,8 @@ impl Reconciler {
         if now.state != LeaseState::Closed || !lease.removed {
             self.count_downtime(lease, &mut now, manifest.as_deref(), seen);
         }
+
+        // Chooses the step. Changes of the billing are sent beside it, in a task of their own.
         let mut step = self.decide(lease, &facts, manifest.as_deref(), &now);
         if chain_reachable {
             self.plan_refund(lease, &mut now);
@@ -69,6 +75,8 @@ impl Reconciler {
         {
             self.update_replica_addresses(lease.id, seen, manifest).await;
         }
+
+        // No further transaction is sent until the block of the last one, `sent_in`, has been followed.
         let sends = matches!(step, Step::Confirm | Step::Complete | Step::Expire { .. });
         if step == Step::Idle || (sends && lease.sent_in.is_some()) {
             return;
@@ -80,6 +88,8 @@ impl Reconciler {
         }
     }
 
+    /// The step that `next` chooses, corrected for what a snapshot lacks: a grace period before the end, kept volumes,
+    /// a network that is cut, and data that was missing and is back.
     fn decide(
         &self,
         lease: &Lease,
