@@ -75,7 +75,8 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
             )
         })
         .layer(from_fn_with_state(Arc::clone(&shared), limit_rate))
-        // Nodes exchange thousands of messages a second, so the service has limits of its own.
+        // The nodes of a function exchange thousands of messages a second. So this route comes after the rate limit per
+        // address, and the `FunctionService` applies limits of its own.
         .route("/v1/functions/{version}/{operation}", post(functions::answer))
         .with_state(shared)
 }

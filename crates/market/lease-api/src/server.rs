@@ -96,7 +96,8 @@ impl Server {
         Ok(Self { address, tls, shared, accepting })
     }
 
-    /// Lets operators with a seat measure GPUs from now on; the first service that is given stays.
+    /// Lets the Slark operators that are assigned to check this provider (that have a seat at it) measure its GPUs from
+    /// now on. Only the first call has an effect.
     pub fn answer_gpu_checks(&self, service: Arc<dyn GpuCheckService>) {
         self.shared.gpu_checks.get_or_init(|| service);
     }

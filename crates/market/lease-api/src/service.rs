@@ -101,7 +101,7 @@ pub trait LeaseService: Send + Sync + 'static {
     /// `not_found` for an unknown service, replica or path.
     async fn copy_out(&self, lease: LeaseId, source: FilePath) -> Result<ByteStream, ApiError>;
 
-    /// [`LeaseService::copy_out`] without the bytes that the client has.
+    /// [`LeaseService::copy_out`] that continues an interrupted copy: it leaves out the bytes that the client has.
     ///
     /// # Errors
     /// As there.
@@ -187,7 +187,8 @@ pub trait LeaseService: Send + Sync + 'static {
         Err(ApiError::unsupported())
     }
 
-    /// How much of these blobs the lease's wallet has sent.
+    /// How much of these blobs the lease's escrow account has sent. A blob is a layer of an image or an archive of
+    /// inputs, which the provider keeps under its digest.
     ///
     /// # Errors
     /// See the trait.
@@ -203,7 +204,7 @@ pub trait LeaseService: Send + Sync + 'static {
         Err(ApiError::unsupported())
     }
 
-    /// [`LeaseService::copy_in`] of a blob.
+    /// [`LeaseService::copy_in`] of an archive that [`LeaseService::put_blob`] has stored.
     ///
     /// # Errors
     /// As there; `blob_missing`.
@@ -232,8 +233,9 @@ pub trait LeaseService: Send + Sync + 'static {
         Err(ApiError::unsupported())
     }
 
-    /// Carries such a connection in the frames of a shell. Empty output marks the end of what the port sends, and the exit
-    /// that of both directions.
+    /// Carries a connection of [`Self::open_port`] in the frames of a shell. An empty output frame marks the end of
+    /// what the port sends.
+    /// The exit frame marks the end of both directions.
     ///
     /// # Errors
     /// Those of [`Self::open_port`].
@@ -281,7 +283,7 @@ pub trait LeaseService: Send + Sync + 'static {
         Err(ApiError::unsupported())
     }
 
-    /// The unfinished lines of one service or of all, whenever they change.
+    /// The log lines that have no line end yet, such as progress bars, of one service or of all, whenever they change.
     ///
     /// # Errors
     /// `not_found` for an unknown service.

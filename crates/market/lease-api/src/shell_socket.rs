@@ -22,7 +22,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 type Sink = SplitSink<WebSocket, Message>;
 type Source = SplitStream<WebSocket>;
 
-/// Answers the upgrade and runs the shell until the command, the client or the right ends.
+/// Answers the upgrade and runs the shell until the command ends, the client leaves, or `open` reports an error, as
+/// when the caller has lost its right to the lease.
 pub(crate) fn respond(
     upgrade: WebSocketUpgrade,
     session: ShellSession<ApiError>,

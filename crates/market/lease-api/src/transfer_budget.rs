@@ -1,5 +1,8 @@
-//! Limits the bytes that measurements of the network take in a slot. Anybody can name an operator in a request, so the
-//! address that has sent the operator's secret has a budget of its own, which others cannot use up.
+//! Limits the bytes that Slark operators transfer in one slot of challenges to measure the provider's network.
+//!
+//! Anybody can name an operator in a request, but only the operator knows its secret for the slot before it sends it.
+//! So the IP address that sent the secret first has a budget of its own, and all other addresses share a second one.
+//! Strangers therefore cannot use up an operator's budget.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -12,12 +15,14 @@ use crate::{ApiError, MAX_SEAT_TRANSFER};
 /// Bytes that one operator may transfer in a slot, in both directions together.
 const BUDGET: u64 = 2 * MAX_SEAT_TRANSFER;
 
-/// The budgets of the latest slot. Callers must have checked that the operator has a seat in the present slot.
+/// The number of the latest slot, and its budgets by operator. Callers must have checked that the operator has a seat
+/// in the present slot, which means that it is assigned to check this provider.
 #[derive(Default)]
 pub(crate) struct TransferBudget(Mutex<(u64, HashMap<u32, Seat>)>);
 
 #[derive(Default)]
 struct Seat {
+    /// The first address that sent the operator's secret.
     address: Option<IpAddr>,
     /// Bytes transferred by `address`. `others` counts those of all other addresses together.
     own: u64,

@@ -1,5 +1,5 @@
-//! The data of downloads by which operators measure a provider's network. Both sides make it from a nonce; it can
-//! neither be compressed nor known before.
+//! The data that a Slark operator downloads to measure a provider's network. Both sides derive it from the operator's
+//! nonce, so the provider can neither compress the data nor know it before the request.
 
 use alloy::primitives::B256;
 use bytes::Bytes;

@@ -17,7 +17,8 @@ use crate::reply::{Reply, Subject};
 pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(40);
 /// For so long after an answer, the same call that costs money is taken for a repetition.
 const REPETITION_TIME: Duration = Duration::from_secs(120);
-/// For so long the result of a change is kept if nobody has got it. It may have a secret that is shown only once.
+/// How long the result of a call that changes something is kept while the model has not received it. The result may
+/// have a secret that is shown only once.
 const UNSEEN_TIME: Duration = Duration::from_secs(3_600);
 
 /// What a call has begun to pay for.
@@ -133,7 +134,8 @@ impl Calls {
         if let Some(first) = calls.iter().find(|call| call.is(tool, arguments)) {
             return (Arc::clone(first), Occurrence::Repetition);
         }
-        // A model that has seen a result and then changes something else has gone on, as from renting to closing.
+        // A model that has seen a call succeed and then changes something else has moved on, as from renting to
+        // closing. If it makes the earlier call again, that is no repetition.
         if effect != Effect::Reads {
             calls.retain(|call| !call.is_settled());
         }
@@ -148,7 +150,7 @@ impl Calls {
         (call, Occurrence::First)
     }
 
-    /// How long ago this call has ended, if the model has got its result.
+    /// How long ago this call has ended, if it has succeeded and the model has received its result.
     pub(crate) fn age_of_answered(&self, tool: &str, arguments: &JsonObject) -> Option<Duration> {
         let calls = self.0.lock();
         let call = calls.iter().find(|call| call.is(tool, arguments) && call.is_settled())?;
@@ -159,7 +161,8 @@ impl Calls {
         self.0.lock().retain(|call| !call.is(tool, arguments));
     }
 
-    /// The model has seen the end of what a call has started, so the same call means a new one.
+    /// Forgets the call that started `subject`, once the model has seen that job, lease or service end. The same tool
+    /// and arguments then start a new one.
     pub(crate) fn forget_start_of(&self, subject: &Subject) {
         self.0.lock().retain(|call| !call.has_started(subject));
     }

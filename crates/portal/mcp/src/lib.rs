@@ -96,10 +96,15 @@ impl ServerHandler for Server {
         let Some(stage) = context.ct.run_until_cancelled(call.progress.until_due()).await else {
             return Err(ErrorData::internal_error("the call was cancelled, and its work goes on", None));
         };
+
+        // If the work goes on, the answer says how far it is, and asks the model to repeat the call.
         let Some((mut replied, _)) = stage.end else {
             let so_far = self.so_far(stage.started).await;
             return Ok(reply::result(so_far.map(|reply| reply.with_fact("pending", PENDING)), None).into());
         };
+
+        // The work has ended. A repeated payment is marked as such. A reply that shows the end of a job, lease or
+        // service lets the call that started it be made anew.
         call.note_answer();
         if tool.effect.spends() {
             if occurrence == Occurrence::Repetition {

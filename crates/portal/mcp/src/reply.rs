@@ -72,6 +72,7 @@ pub(crate) fn result(replied: Result<Reply>, started: Option<Value>) -> CallTool
         Ok(reply) => return CallToolResult::success(reply.blocks()),
         Err(error) => error,
     };
+    // Other kinds of errors may quote a workload or a provider, so they are marked as untrusted.
     let may_quote_others = !matches!(error.kind, ErrorKind::Usage | ErrorKind::Funds | ErrorKind::Manifest);
     let mut document = json!({ "error": error_with_field_names(error) });
     if let Some(facts) = started {

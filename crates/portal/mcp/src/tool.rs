@@ -88,7 +88,7 @@ impl Tool {
         let id = NEXT_CALL_ID.fetch_add(1, Ordering::Relaxed);
         let span = tracing::info_span!("request", id, tool = %self.definition.name);
         let call = async move {
-            // A payment that stopped with the server would leave its lease open.
+            // The server waits for this work before it ends. A payment that was cut off would leave its lease open.
             let result = async { operations.run_to_end(work?).await? }.await;
             progress.end(result);
         };

@@ -124,7 +124,7 @@ impl Feed {
         self.0.borrow().notices.clone()
     }
 
-    /// Whether the run has ended, and has left the job with leases.
+    /// Whether the run in this process has ended while the job goes on in its leases, as after `detach`.
     pub(crate) fn has_left_job(&self) -> bool {
         let events = self.0.borrow();
         matches!(events.kept.back(), Some(JobEvent::Ended { job }) if job.status.is_active())
@@ -151,7 +151,8 @@ impl Feed {
 impl Observer for Feed {
     fn event(&self, event: iono_jobs::JobEvent) {
         use iono_jobs::JobEvent::{CanBeLeft, TaskFailed};
-        // The next attempt after a failure needs this process again.
+        // A job can be left once it goes on without this process. A failed task takes that back, since only this
+        // process can start the next attempt.
         if matches!(event, CanBeLeft | TaskFailed { .. }) {
             self.0.send_modify(|events| events.notices.can_be_left = matches!(event, CanBeLeft));
         }

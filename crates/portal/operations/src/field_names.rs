@@ -1,4 +1,5 @@
-//! Messages name the options of `iono`. Whoever sends requests knows their fields instead, as Python's arguments too.
+//! Rewrites messages for those who send requests. Errors and warnings name the options of `iono`, such as `--max-rate`,
+//! but the sender knows the field `max_rate`, which is also the name of the argument in Python.
 
 use iono_client::Error;
 

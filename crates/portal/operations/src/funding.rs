@@ -1,4 +1,7 @@
-//! How a job gets its budget from the limit. If other jobs hold what it needs, it can wait until they give that back.
+//! How a job gets its budget from the limit, which is the most that all requests to this server may spend together.
+//!
+//! A running job holds its whole budget, and gives back the unspent part at its end. A job for which too little is left
+//! can wait for that.
 
 use iono_client::{Error, ErrorKind, Result, U256};
 use tokio::sync::watch;

@@ -10,6 +10,7 @@ use crate::field_names::{error_with_field_names, with_field_names};
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Notices {
     pub(crate) warnings: Vec<String>,
+    /// Whether the job would go on in its lease if this process ended.
     pub(crate) can_be_left: bool,
 }
 

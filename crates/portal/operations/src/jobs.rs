@@ -79,7 +79,8 @@ impl Operations {
         })
     }
 
-    /// Ends a job's billing. One that a process follows first gets its time to stop. What is not fetched by then is lost.
+    /// Ends a job's billing. If a process runs the job, that process first gets time to stop it. Outputs that are not
+    /// fetched by then are lost.
     pub async fn cancel_job(&self, job: &str) -> Result<JobView> {
         let job = self.store.take_over(job).await?;
         job.cancel(&self.client).await?;
@@ -153,7 +154,7 @@ impl Operations {
         }
     }
 
-    /// Writes the events of a job that another process runs, or none.
+    /// Follows the log of an active job that this process does not run, and writes its events into `feed`.
     async fn look_on(&self, id: &str, feed: &Feed) -> Result<()> {
         let status = self.unless_stopped(self.store.follow_log(id, &self.client, feed)).await?;
         for result in self.job_results(id)? {

@@ -73,7 +73,7 @@ impl Operations {
         self.client.lease(lease).follow_events().await
     }
 
-    /// Closes a lease, which deletes its data. What it has not cost goes back to the limit.
+    /// Closes a lease, which deletes its data. What was taken from the spending limit for it and not spent goes back.
     pub async fn close_lease(&self, lease: u64) -> Result<Closed> {
         let closed = self.client.lease(lease).close().await?;
         self.note_end(lease, closed.cost.as_ref().map(|cost| cost.units));

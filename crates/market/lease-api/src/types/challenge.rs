@@ -1,5 +1,9 @@
 //! Challenges, by which Slark operators check a provider's hardware and presence (SP-30, SP-40).
 //!
+//! Time is divided into slots. An operator that is assigned to check a provider in a slot has a seat at it. The
+//! operators send their secrets, the provider solves a puzzle that depends on them and commits to its solution, and
+//! then each operator asks a question about that solution.
+//!
 //! Signatures are receipts by the provider's hot key over `iono_challenge::Domain::answer_digest`.
 
 use std::collections::BTreeMap;

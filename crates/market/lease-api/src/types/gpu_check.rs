@@ -1,4 +1,7 @@
 //! Checks by which Slark operators measure a provider's GPUs (SP-41).
+//!
+//! The free cards first fill their memory. In each phase the operators then send nonces, and each card commits to the
+//! results of work that depends on them. At last an operator asks for an opening: some of those results, to verify.
 
 use std::collections::BTreeMap;
 

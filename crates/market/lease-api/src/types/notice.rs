@@ -1,4 +1,5 @@
-//! A provider's notice that its leases will end. It is one of the provider's features, which every release passes on.
+//! A provider's notice that its leases will end. It is encoded as text in [`Hosting::features`], a list that every
+//! release passes on, whether or not it knows the entries.
 
 use iono_time::HOUR;
 use serde::{Deserialize, Serialize};

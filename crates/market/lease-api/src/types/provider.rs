@@ -212,8 +212,10 @@ pub struct NoBidReason {
 }
 
 impl NoBidReason {
-    /// The dimension of a host whose room is reserved for its bids on other orders. Tenants order again for it.
+    /// The dimension of a host whose room is reserved for its bids on other orders. A tenant that gets this reason
+    /// orders again.
     pub const BUSY: &str = "busy";
-    /// The dimension of a provider that has left the order to others, by lot. Tenants order again for it too.
+    /// The dimension of a provider that has left the order to others, since only a few providers, drawn by lot, bid on
+    /// each order. A tenant that gets this reason orders again.
     pub const TURN: &str = "turn";
 }

@@ -195,7 +195,8 @@ impl MoneyWarning {
     /// The hours before the end at which tenants are warned.
     pub const THRESHOLDS: [u32; 3] = [1, 6, 24];
 
-    /// [`MoneyWarning::for_lease`] in the last quarter of a lease that is paid for `duration` seconds.
+    /// [`MoneyWarning::for_lease`], but only in the last quarter of a lease that is paid for `duration` seconds. So a
+    /// lease of one hour gets no warning until 15 minutes are left.
     #[must_use]
     pub fn in_proportion(lease: LeaseId, seconds_left: u64, duration: u32) -> Option<Self> {
         Self::for_lease(lease, seconds_left).filter(|_| seconds_left <= u64::from(duration) / 4)

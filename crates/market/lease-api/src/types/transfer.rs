@@ -40,6 +40,8 @@ pub struct UploadState {
     pub no_space: Option<String>,
 }
 
+// Continues an interrupted download. If `known` has 1000 for a file, the archive has the SHA-256 of the file's first
+// 1000 bytes in their place, by which the receiver can check its own copy of them.
 /// What the receiver of an archive has already.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -5,9 +5,9 @@ use std::fmt;
 use iono_manifest::Service;
 
 /// A lease whose first manifest has this variable does not start before its tenant has restored its volumes. The value
-/// tells the tenant's programs from what.
+/// tells the tenant's programs where the data comes from.
 pub const RESTORE_VARIABLE: &str = "IONO_RESTORE";
-/// The value of [`RESTORE_VARIABLE`] in the replicas of a service.
+/// The value of [`RESTORE_VARIABLE`] in the replicas of an `iono service`, whose controller restores the volumes.
 pub const RESTORED_BY_CONTROLLER: &str = "controller";
 
 /// The value of [`RESTORE_VARIABLE`], if one of the services has it.

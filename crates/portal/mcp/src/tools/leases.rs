@@ -15,6 +15,7 @@ pub(super) fn all() -> Vec<Tool> {
     [life(), workload()].into_iter().flatten().collect()
 }
 
+/// The tools that rent, show, extend and close leases.
 fn life() -> Vec<Tool> {
     vec![
         Tool::with_progress(
@@ -81,6 +82,7 @@ fn note_order(progress: &Progress, event: &Event) {
     }
 }
 
+/// The tools that reach into a lease's containers.
 fn workload() -> Vec<Tool> {
     vec![
         Tool::new(

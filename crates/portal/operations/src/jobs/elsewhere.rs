@@ -39,7 +39,8 @@ impl Operations {
         let Some(job) = found.jobs.into_iter().find(|job| job.status().summary.job == *id) else {
             return Err(not_found(id, &found.failures));
         };
-        // Any lease can claim the id of a removed job, and must not get back what that job has spent.
+        // Any lease can claim the id of a job that ran here and was removed. Without this, settling the adopted job
+        // could give back to the limit what the removed one has spent.
         self.limit.forget(&Subject::Job(id.to_owned()));
         let job = self.store.adopt(&self.client, job).await?;
         Ok(self.view(job.status()))

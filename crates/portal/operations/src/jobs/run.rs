@@ -1,4 +1,5 @@
-//! Starts and resumes jobs. A job takes its budget from the limit while it runs, and gives back what it has not spent.
+//! Starts and resumes jobs. A job takes its budget from the server's spending limit while it runs, and gives back what
+//! it has not spent. A run lasts from one start or resumption until this process stops working on the job.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -29,6 +30,7 @@ struct Run {
     /// What the run may wait for, if the limit has too little.
     awaited: Option<Want>,
     feed: Feed,
+    /// Keeps other jobs and copies from writing above the job's local paths while it runs.
     claim: Option<Claim>,
 }
 
@@ -97,7 +99,7 @@ impl Operations {
         }
         let claim = self.claim_saved_paths(&job)?;
         job.request_stop()?;
-        // With what it has reserved as its budget, it buys no more time.
+        // The run's budget is what the job has cost so far, so the run buys no more time.
         let budget = job.summary().cost.units;
         let run = Run::funded(job, RunMode::Fetch, budget, self.job_queue.hold(U256::ZERO), claim);
         self.announce(&run);
@@ -221,6 +223,8 @@ impl Operations {
             self.limit.settle(&subject, cost);
             run.holding = None;
 
+            // Only a job that has no budget of its own, may wait, and has run out of money tries again. It waits for
+            // more of the limit than the unspent amount that has just proved too small.
             let error = match ran {
                 Err(error)
                     if error.kind == ErrorKind::Funds && matches!(run.awaited, Some(Want::Rest { .. })) =>

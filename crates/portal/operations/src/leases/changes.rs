@@ -107,8 +107,9 @@ impl Operations {
             .await
     }
 
-    /// Locks a lease for a change of its time or price. An update and an extension take turns. Otherwise the time that
-    /// one adds would get the other's price uncounted.
+    /// Locks a lease for a change of its time or price, so that an update and an extension take turns. If they
+    /// overlapped,
+    /// the extension's time could be billed at the update's higher price, and the limit would not count the difference.
     async fn turn_at(&self, lease: u64) -> OwnedMutexGuard<()> {
         let turn = Arc::clone(self.lease_turns.lock().entry(lease).or_default());
         turn.lock_owned().await
@@ -133,7 +134,8 @@ impl Operations {
             Ok(renewal) => return Ok(Renewal { lease, renewal: Some(renewal) }),
             Err(failure) => failure,
         };
-        // A lease can be marked before a later step fails, and after a timeout the mark may still be mined.
+        // The budget goes back only if the lease surely does not renew. The chain may have marked it as renewing before
+        // a later step failed, and after a timeout that transaction may still be mined.
         let may_be_pending = matches!(failure.kind, ErrorKind::Timeout | ErrorKind::Rpc);
         if !may_be_pending && handle.renewal().await.is_ok_and(|renewal| renewal.is_none()) {
             self.limit.give_back(&subject, budget);

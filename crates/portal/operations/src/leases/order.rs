@@ -1,4 +1,5 @@
-//! Orders a lease within the limit.
+//! Orders a lease within the server's spending limit. The most that the lease can cost is taken from the limit before
+//! the order is sent, and the excess goes back once the price is known.
 
 use std::sync::Arc;
 
@@ -71,6 +72,8 @@ impl Operations {
         let mut rental = LeaseKeeper::new(&client).rental(workload);
         // A lease that waits for its snapshot has no data of its own, and no request could send it again.
         let closes_failed_lease = is_temporary || origin.is_some();
+
+        // Order, and order again for as long as the keeper asks for that, as when all providers were busy.
         let (id, deployed) = loop {
             let pending = Box::pin(self.place(&mut rental, reserved)).await?;
             let id = pending.id();
@@ -84,8 +87,10 @@ impl Operations {
                 Err(failure) => return Err(self.clean_up(id, closes_failed_lease, failure).await),
             }
         };
+
         let most = deployed.cost_at_end.units + renewal_budget.unwrap_or_default();
-        // Other requests may have paid for this lease meanwhile, and that stays counted.
+        // Give back only the excess of this request. Other requests may have paid for this lease meanwhile, and that
+        // stays counted.
         self.limit.give_back(&Subject::Lease(id), reserved.saturating_sub(most));
         if deployed.lease != id {
             self.renumber(id, deployed.lease);
@@ -134,8 +139,9 @@ impl Operations {
         failure
     }
 
-    /// Moves the records of an order to which a re-org of the chain has given another number. Its old one may be a
-    /// stranger's now.
+    /// Moves the records of an order that has another number after a re-org of the chain. The old number may belong to
+    /// a
+    /// stranger's order.
     fn renumber(&self, old: u64, new: u64) {
         self.limit.forget(&Subject::Lease(old));
         let mut created = self.created.lock();
@@ -148,7 +154,7 @@ impl Operations {
     }
 }
 
-/// The client that orders by those fields which the options of an order do not hold.
+/// The client for this request. `attested` and `renew` are settings of a client, not options of an order.
 fn client_for(client: &Client, request: &LeaseRequest) -> Client {
     let client = if request.attested { client.attested_only() } else { client.clone() };
     match &request.renew {

@@ -111,7 +111,7 @@ impl RenewalRequest {
 pub(super) struct Order {
     pub(super) manifest: Manifest,
     pub(super) options: OrderOptions,
-    /// What the template says of the way in, if the manifest is from one.
+    /// The template's URL path and secret, if the manifest is from a template.
     pub(super) template: Option<ServiceManifest>,
 }
 
