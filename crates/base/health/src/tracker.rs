@@ -1,4 +1,8 @@
 //! Decides which findings are new, worse, to be repeated or resolved.
+//!
+//! A watcher calls [`Tracker::update`] periodically with all findings that hold. An *episode* is one occurrence of a
+//! finding: its name and the time at which it began. Reported episodes are remembered, so that an outage is not
+//! reported a second time when it appears in a service's list of past outages.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -111,7 +115,7 @@ impl<S> Tracker<S> {
         let mut reports = Vec::new();
         for (subject, finding) in findings {
             let name = finding.name.clone();
-            // Two spending keys can have the same signer.
+            // An update can contain a name twice, as when two spending keys have the same signer. The first counts.
             if self.entries.contains_key(&name) {
                 continue;
             }
@@ -184,8 +188,9 @@ impl<S> Entry<S> {
         if change.is_some() {
             self.reported = Some(Reported { at: now, severity, level });
         } else if let Some(reported) = self.reported.as_mut().filter(|_| !may_pass) {
-            // A lease that was extended a little is reported again when its end comes near again. What swings by
-            // itself is reported only at a new peak.
+            // The remembered level falls with the finding's, so a lease that was extended a little is reported again
+            // when its end comes near again. A finding that often passes by itself keeps its reported level, and so
+            // counts as worse only above that level.
             reported.severity = severity;
             reported.level = level;
         }

@@ -42,6 +42,8 @@ pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
 
 async fn read_bill(client: &Client, lease: u64) -> Result<Bill> {
     let chain = &client.chain().snapshot().await?;
+
+    // `order` and `words` are the contracts' packed storage of the order and of its lease.
     let (order, words, head) =
         tokio::try_join!(leases::order_words(chain, lease), leases::lease_words(chain, lease), chain.head())?;
     let provider = ProviderId(words.provider);

@@ -66,15 +66,15 @@ pub(crate) async fn finish(context: &Context) -> Result<()> {
     remove(folder)
 }
 
-/// Where outputs are stored. A vault keeps no replaced objects, so those of a single task that has not succeeded get a
-/// prefix of their own if `to` has objects.
+/// Chooses the prefix under which outputs are stored, which is usually `to`. The outputs of a single task that has not
+/// succeeded must not replace earlier results. So if `to` has objects, they go below `unfinished-JOB-RUN` there.
 async fn target(context: &Context, folder: &Path, to: &BucketPath) -> Result<BucketPath> {
     let job = &context.job;
     let summary = job.summary();
     if summary.is_array || summary.done == summary.tasks {
         return Ok(to.clone());
     }
-    // With a limit of no bytes, this only tells whether there are any.
+    // A download with a limit of 0 bytes is refused if `to` has any data, so it tests for data without fetching it.
     let probe = folder.with_extension("probe");
     let found = buckets(context)?.get(to, &probe, 0).await;
     remove(&probe)?;

@@ -55,7 +55,8 @@ pub(crate) struct OrderPrice {
 }
 
 impl OrderPrice {
-    /// Moves the gas of a usual rate out of the rent, since a shorter order costs as much of it.
+    /// Moves the provider's gas from `full_rent` to `fixed`. The `usual` rate, which is derived from providers' price
+    /// lists, spreads that gas over the full time. A shorter order has to pay the same gas, so only the rest shrinks.
     pub(crate) fn with_fixed_gas(self, usual: UsualRate) -> Self {
         if usual.gas.0 == 0 {
             return self;
@@ -116,7 +117,8 @@ impl PaidAhead {
         }
     }
 
-    /// Half a step, and what the lease has used of its reserve while nobody extended it.
+    /// The time that an extension should buy: half a step, plus the part of the reserve that the lease has used up
+    /// while nobody extended it.
     pub(crate) fn wanted_seconds(self, seconds_left: u64) -> u32 {
         let used_reserve = u64::from(self.reserve_seconds).saturating_sub(seconds_left) as u32;
         used_reserve.saturating_add(self.step_seconds / 2)

@@ -1,5 +1,8 @@
 //! Tells why a run has ended, where its exit code does not. `runner.sh` knows that unless its whole container was
 //! killed, and then the provider's events do.
+//!
+//! A *run* is one attempt at a task, and `runner.sh` is the container's main process, which starts it. The nodes of a
+//! lease are its containers, numbered by *rank* from 0.
 
 use std::time::Duration;
 
@@ -106,7 +109,7 @@ pub(crate) async fn events(lease: &Lease) -> Vec<LeaseEvent> {
     tokio::time::timeout(EVENTS_TIMEOUT, read).await.ok().flatten().unwrap_or_default()
 }
 
-/// The limit that a node has hit in the present life of its container, or in the one before.
+/// Finds the limit for which a node's container was killed since its latest start, or just before that start.
 pub(crate) fn latest_kill(events: &[LeaseEvent], rank: u32) -> Option<Kill> {
     let mut is_restarted = false;
     for event in events.iter().rev().filter(|event| event.replica == Some(rank)) {

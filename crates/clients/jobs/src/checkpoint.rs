@@ -42,7 +42,8 @@ impl Checkpoint {
         Duration::from_secs(self.interval_seconds.into())
     }
 
-    /// The time from the start of a saving to the next. A client that was offline must not wait a whole interval more.
+    /// The time from the start of a saving to the next. If the saving has not reached the container, as when this
+    /// machine was offline, it is tried again soon and not after a whole interval.
     pub(crate) fn pause_after(&self, failure: Option<ErrorKind>) -> Duration {
         match failure {
             None | Some(ErrorKind::Workload | ErrorKind::Setup | ErrorKind::Usage) => self.interval(),
@@ -50,8 +51,10 @@ impl Checkpoint {
         }
     }
 
-    /// Whether a copy of this age was the latest that could be had when its provider fell silent. The next one may have
-    /// been on its way for another interval. With an older copy, giving the provider up could delete days of work.
+    /// Whether the saved copy of the checkpoint is recent enough to give up a provider that has been silent for
+    /// `provider_timeout`. When the provider fell silent, the copy may have been one interval old, and the next copy
+    /// may have been on its way for another. A still older copy means that savings were missed, so closing the lease
+    /// could delete days of work.
     pub(crate) fn is_recent_at_timeout(&self, age: Duration, provider_timeout: Duration) -> bool {
         age <= 2 * self.interval() + provider_timeout + GIVING_UP_TIME
     }

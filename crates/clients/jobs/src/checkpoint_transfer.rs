@@ -27,11 +27,14 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(iono_time::HOUR);
 const CLOCK_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const UNWRITABLE: &str = "cannot write the checkpoint into the job's folder";
 
-/// A check has to repeat all of its task's work, so it has no store, and neither has the join.
+/// The saved copies of the checkpoint of an attempt's task. A check, which repeats a finished task at another provider,
+/// has to do all the work again, so it has none. Neither has the join, the last task of an array.
 fn store_of(context: &Context, attempt: Attempt) -> Option<CheckpointStore> {
     if attempt.is_check || attempt.task == JOIN_TASK {
         return None;
     }
+
+    // In a spread job each node is a task whose number is its rank. All of them use the store of task 0.
     CheckpointStore::of(&context.job, attempt.task - context.spec().first_rank(attempt.task))
 }
 
@@ -72,7 +75,8 @@ pub(crate) async fn restore(context: &Context, lease: &Lease, attempt: Attempt, 
         // The run has not started, so this holds after a failed upload too.
         store.mark_up_to_date(SystemTime::now()).or_fail(ErrorKind::Setup, UNWRITABLE)?;
         uploaded?;
-        // The first attempt of a job cannot have written it, so it may be that of another experiment.
+        // If run 0 finds a checkpoint, this job has not written it. It may be from another experiment, so the tenant
+        // gets a warning.
         match (rank, attempt.run) {
             (0, 0) => context.emit(JobEvent::CheckpointFound { folder }),
             (0, _) => context.emit(JobEvent::CheckpointRestored { folder }),
@@ -141,7 +145,8 @@ impl<'a> Saver<'a> {
             let start = SystemTime::now();
             let failure = Box::pin(self.save_snapshot()).await.err();
             let pause = self.checkpoint.pause_after(failure.as_ref().map(|error| error.kind));
-            // At first the task may have only just begun, or it has ended, which the worker is about to tell.
+            // The first failure is reported only if the command causes it: the task may have only just begun, or have
+            // ended, which the worker reports. A failure of the same kind as the last one is not repeated.
             match failure.filter(|error| !is_first || error.kind == ErrorKind::Workload) {
                 Some(error) if told_failure != Some(error.kind) => {
                     told_failure = Some(error.kind);

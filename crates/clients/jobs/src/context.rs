@@ -1,4 +1,5 @@
-//! What all steps of a run share.
+//! What all steps share during one call of `Job::run`: the client, the job with its budget, and the locks and cached
+//! results by which steps that run at the same time agree.
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
@@ -31,7 +32,7 @@ pub(crate) struct Context {
     pub(crate) volume_bytes: u64,
     /// For each input, the local paths that were announced to the tenant.
     pub(crate) input_paths: tokio::sync::OnceCell<Vec<HashSet<PathBuf>>>,
-    /// For each input, these files as they go through the providers' caches.
+    /// For each input, its announced files, prepared for an upload through a provider's cache.
     pub(crate) cached_inputs: tokio::sync::OnceCell<Vec<CachedUpload>>,
     /// By provider, whether a node there has got the inputs. The first upload holds the inner lock.
     pub(crate) has_inputs: parking_lot::Mutex<HashMap<ProviderId, Arc<tokio::sync::Mutex<bool>>>>,

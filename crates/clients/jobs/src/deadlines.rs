@@ -75,7 +75,8 @@ pub(crate) fn kept_seconds(
     hold_seconds.saturating_add(earned_seconds.min(offered_seconds))
 }
 
-/// Until when the outputs of a command stay that has ended in a lease which is still held.
+/// The time until which outputs can be fetched, for a command that has ended while its lease still runs. The lease is
+/// held for `hold`, or until its paid time ends. The provider then keeps the volumes for the rest of `keep`.
 pub(crate) fn fetch_by(
     ended_at: Timestamp,
     paid_until: Timestamp,

@@ -1,4 +1,7 @@
 //! Finds the jobs that other computers have started with the same key, by the labels of their leases.
+//!
+//! A job's *label* is a variable in the manifest of each of its leases, with enough of the job's description to fetch
+//! its outputs. A *rental* is the journal's entry for one order and its lease.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -207,8 +210,8 @@ async fn close_vanished_rentals(client: &Client, job: &Job, found: &[Rental]) ->
     Ok(())
 }
 
-/// The latest attempt of each task that is on an open lease, by lease. A rental that does not tell becomes unready, so
-/// that no fetch closes it with outputs that nobody has seen.
+/// Asks each open lease which attempt it runs, and returns the latest attempt of each task, by lease. If a lease does
+/// not tell, its rental is marked as not ready, so that no fetch closes it with outputs that nobody has seen.
 async fn read_attempts(client: &Client, rentals: &mut [Rental], spec: &JobSpec) -> BTreeMap<u64, Attempt> {
     let mut attempts: BTreeMap<u64, Attempt> = BTreeMap::new();
     for rental in rentals {

@@ -47,7 +47,8 @@ pub(crate) async fn wait_for_volumes(context: &Context, lease: &Lease) -> Result
     Ok(())
 }
 
-/// Lets the containers end that stay for `--keep`. Errors are ignored, since they may have ended already.
+/// Ends the hold of `--keep`: `runner.sh` keeps its container alive after the command until `/job/release` exists.
+/// Errors are ignored, since the containers may have ended already.
 async fn release(context: &Context, lease: &Lease) {
     for rank in 0..context.spec().replicas() {
         drop(script_output(lease, rank, "true >/job/release").await);

@@ -15,7 +15,8 @@ use crate::payment;
 /// How long a command that closes several leases may take from one to the next.
 const NEXT_CLOSE_TIME: Duration = Duration::from_secs(15);
 
-/// Whether the job stops after this outcome, of which it then tells the tenant. Otherwise the outcome stands.
+/// Whether an attempt has no result because the job was cancelled or fetched elsewhere, so that this process has to
+/// stop the job. A cancellation is reported to the tenant. If this returns false, the outcome is handled as usual.
 pub(crate) async fn stops_job(context: &Context, lease: u64, outcome: &Outcome) -> bool {
     if !outcome.lacks_result() {
         return false;
@@ -43,6 +44,8 @@ pub(crate) async fn stops_job(context: &Context, lease: u64, outcome: &Outcome) 
 /// Whether the job stops after the failed start of a rental that it has not closed yet. It then tells the tenant.
 pub(crate) async fn stops_job_at_start(context: &Context, index: usize, failure: &Error) -> bool {
     let Some(lease) = context.job.rental(index).order else { return false };
+
+    // The client itself has closed this lease, because its machine cannot run the manifest. That is no cancellation.
     if failure.is_closed_for_misfit() {
         return false;
     }
@@ -56,7 +59,9 @@ pub(crate) async fn stops_job_at_start(context: &Context, index: usize, failure:
     is_cancelled
 }
 
-/// A tenant who closes only some leases wants to be rid of those machines, and not of the job.
+/// Whether the tenant has closed every lease that has a task, which cancels the job. A tenant who closes only some
+/// leases wants to be rid of those machines, and not of the job. Closes come one after another, so this looks again for
+/// as long as each look finds further closed leases.
 async fn are_all_leases_closed(context: &Context) -> bool {
     let mut unclosed = working_leases(context);
     loop {

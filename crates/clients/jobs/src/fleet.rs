@@ -1,4 +1,8 @@
 //! Decides how many more leases a job needs, and when it closes those that have no task.
+//!
+//! A task *avoids* the providers at which it should not run: a retry those where it has failed, and a check, which
+//! repeats a finished task for comparison, the one that gave the first result. A *spread* job has one lease for each of
+//! its nodes. A *rental* is the journal's entry for one order and its lease.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
-//! The answers of `follower.sh`. They come from a stranger's machine.
+//! Parses the answers of `follower.sh`, the script in a job's container that reports on a run (one attempt at a task).
+//! They come from a stranger's machine, so all sizes are limited.
+//!
+//! An answer is the line `STATE STDOUT_BYTES STDERR_BYTES HAS_OUTPUTS`, followed by that many bytes of each log.
+//! `STATE` is a word or an exit code, and an exit code may be followed by causes, as in `137:memory`.
 
 /// The most bytes of each log in one answer, as in `follower.sh`.
 const MAX_LOG_BYTES: usize = 262_144;

@@ -113,6 +113,7 @@ impl GpuChoice {
         let token = client.pick_token(&tokens, terms.token.as_deref())?;
         let options = OrderOptions { needs, ..order_options(terms, token) };
 
+        // Chooses the model. `chosen` is the best card that is free now, and `once_free` the best if all leases ended.
         let suitable = client.suitable_providers(&manifest, &options).await?;
         let mut chosen = self.best_free(&suitable, &resources, size.gpus, cards);
         let emptied: Vec<_> = suitable.iter().map(|provider| provider.offer.without_leases()).collect();
@@ -141,6 +142,9 @@ impl GpuChoice {
         if terms.budget.is_some() {
             return Ok(size);
         }
+
+        // Grows the machine to suit the card, unless no provider would take it then, or only busy ones in place of free
+        // ones.
         let mut grown = size.clone();
         self.grow(&mut grown, with_kept_disk(chosen.size, needs, nodes.into()), &resources, nodes.into());
         let min_takers = Takers::ask(client, &manifest_of(&size, terms, nodes)?, &options).await?;
@@ -148,7 +152,7 @@ impl GpuChoice {
         Ok(if grown_takers >= min_takers.max(Takers::Busy) { grown } else { size })
     }
 
-    /// The model that says all that the tenant wants, if there is one.
+    /// The model to order if no choice is needed: the tenant has named at most one model, and no minimum of memory.
     fn only_model(&self) -> Option<GpuModel> {
         let is_plain = self.models.len() <= 1 && self.min_memory_gib.is_none();
         is_plain.then(|| self.models.first().copied().unwrap_or(GpuModel::ANY))
@@ -262,7 +266,8 @@ fn manifest_of(size: &Size, terms: &Terms, nodes: u32) -> Result<Manifest> {
     builder.build()
 }
 
-/// A disk that the tenant has not asked for must not shorten the time in which files can be fetched.
+/// Limits the growth of the disk if the provider has to keep the volumes after the lease. It may delete large volumes
+/// sooner, and a size that the tenant has not asked for must not shorten the time for fetching files.
 fn with_kept_disk(size: NodeSize, needs: Needs, nodes: u64) -> NodeSize {
     if needs.kept_volumes_seconds == 0 {
         return size;
@@ -281,8 +286,9 @@ fn has_memory(card: GpuModel, gib: u16) -> bool {
     name.memory >= Some(gib) || with_memory.is_ok_and(|wanted| card.serves(&wanted))
 }
 
-/// A model that fills the cards has to fit into memory and onto the disk. But a node takes no more than its cards'
-/// share of what is free, so that the provider can take the order, and those for its other cards too.
+/// The size that suits a node with `gpus` such cards. An AI model that fills the cards' memory also has to fit into the
+/// node's memory and onto its disk. But a node takes no more than its cards' share of what is free, so that the
+/// provider can take this order, and orders for its other cards too.
 fn node_size(card: GpuModel, gpus: u64, free: &FreeCapacity, free_cards: u64) -> NodeSize {
     let card_gib = u64::from(card.resolved().memory.unwrap_or(USUAL_CARD_GIB).min(MAX_CARD_GIB));
     let cores_per_card = (card_gib / CARD_GIB_PER_CORE).max(MIN_CORES_PER_CARD);

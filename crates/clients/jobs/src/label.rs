@@ -159,8 +159,8 @@ impl Label {
         }
     }
 
-    /// Nobody has chosen this path on this computer, so it gets a folder of the job's own if its beginning exists or is
-    /// hidden, as `.ssh` is.
+    /// Chooses where a folder that the label names goes on this computer. Nobody has chosen that path here, so it goes
+    /// below `job-ID` if its first component exists already, or is hidden as `.ssh` is.
     fn place(&self, relative: &str, folder: &Path) -> JobPath {
         let beginning = relative.split('/').next().unwrap_or(relative);
         let is_free = !beginning.starts_with('.') && folder.join(beginning).symlink_metadata().is_err();

@@ -1,5 +1,6 @@
-//! The logs of a job without an array, byte for byte as its nodes have them. A process that does not run the job reads
-//! these while another one does, and the nodes otherwise. The offsets are the same, so no line is lost or repeated.
+//! Local copies of the logs of a job without an array, byte for byte as its nodes have them. The process that runs the
+//! job writes the copies, and other processes follow the log by reading them. If no process runs the job, they ask the
+//! nodes instead. Both sources have the same offsets, so a change of source loses or repeats no line.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom};

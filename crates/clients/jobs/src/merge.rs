@@ -100,7 +100,8 @@ fn merge_entry(new: &Path, old: &Path, kept: &Path) -> io::Result<()> {
         if new.symlink_metadata()?.is_dir() {
             return merge_folder(new, old, kept);
         }
-        // Links of earlier downloads stay inside only as long as folders stay folders.
+        // A link from an earlier download is sure to stay inside the tenant's folder only as long as the folders on its
+        // way stay folders. So neither a file nor a link may replace a folder.
         let why = format!("the folder {} is in the place of a file", old.display());
         return Err(io::Error::new(io::ErrorKind::IsADirectory, why));
     }

@@ -1,4 +1,7 @@
 //! The connection to one container of a lease: requests to `follower.sh`, and its answers.
+//!
+//! `follower.sh` runs in a shell session in the container. It starts a run (one attempt at a task) on request, and
+//! reports the run's state and new output. The run outlives the session, so a new session continues a broken one.
 
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -42,6 +45,7 @@ pub(crate) struct RunRequest<'a> {
     pub(crate) task: u32,
     /// The node's rank in the whole job.
     pub(crate) rank: u32,
+    /// The value that the command gets as `IONO_LEADER`.
     pub(crate) leader: &'a str,
     pub(crate) stdout_offset: u64,
     pub(crate) stderr_offset: u64,

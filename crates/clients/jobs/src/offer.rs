@@ -54,7 +54,8 @@ impl Offer {
         Ok(offer)
     }
 
-    /// The usual price, or the lowest one if the budget does not pay for an order at that.
+    /// Offers the usual rate, which follows from the median of the providers' price lists. If the budget does not pay
+    /// for the shortest order at that rate, it offers a rate just above that of the provider with the least gas.
     async fn by_price_lists(context: &Context, manifest: &Manifest, options: OrderOptions) -> Result<Self> {
         let Context { client, token, .. } = context;
         let spec = context.spec();

@@ -21,7 +21,7 @@ use crate::{billing, manifest, refresh};
 
 /// How often the files are read that another process writes.
 const FILE_INTERVAL: Duration = Duration::from_millis(250);
-/// A node answers after five of these, unless its command ends.
+/// The pause between a node's looks for the end of its command. The node answers after five pauses, or at that end.
 const NODE_PAUSE: Duration = Duration::from_millis(200);
 /// The pause after a node has not answered.
 const RECONNECT_DELAY: Duration = Duration::from_secs(2);

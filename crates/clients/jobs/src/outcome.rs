@@ -25,7 +25,8 @@ pub(crate) enum Outcome {
 }
 
 impl Outcome {
-    /// Whether the lease has not given the task's exit code or its outputs, as after a false end.
+    /// Whether the lease has not given the task's exit code or its outputs. One cause is a *false end*: the provider
+    /// has lied about why it closed the lease, or has not served it.
     pub(crate) fn lacks_result(&self) -> bool {
         match self {
             Self::LeaseEnded(result) => result.error.is_some(),

@@ -63,8 +63,9 @@ pub(crate) fn unfinished(folder: &Path, is_array: bool) -> impl Iterator<Item = 
     paths.filter(move |path| is_of_task(path) || path.file_name().is_some_and(merge::is_staging))
 }
 
-/// Whether a single task's outputs keep the files that they replace. Those of an unfinished run may be half written, and
-/// a later run may have come less far than an earlier one. Each lease of a spread job has a first run.
+/// Whether the local files that a single task's outputs replace are put aside, and not overwritten. Only a first
+/// attempt that has succeeded overwrites them: the outputs of an unfinished attempt may be half written, and a later
+/// attempt may have come less far than an earlier one. In a spread job, the first attempt of each lease counts as such.
 fn keeps_replaced(spec: &JobSpec, attempt: Attempt, result: &TaskResult) -> bool {
     let is_first_run = attempt.run < spec.max_leases() as u64;
     !(is_first_run && result.is_success())

@@ -2,6 +2,10 @@
 //!
 //! A lease is paid only a while ahead, so it ends by itself when its job's process is gone. Each payment is in the
 //! journal before it is sent.
+//!
+//! A *rental* is the journal's entry for one order and its lease, and `index` is its number there. Its cost is the most
+//! that the lease can cost so far, and counts against the budget. A job's *reserve* is the time for which its lease
+//! stays paid ahead, so that the job outlives its client.
 
 use std::time::Duration;
 
@@ -125,7 +129,8 @@ async fn extend(context: &Context, rental: &Rental, lease: u64, wanted_seconds: 
         return Err(Error::new(ErrorKind::Usage, why));
     };
     let extended = context.client.lease(lease).extend(reserved.seconds).await;
-    // After any other failure the transaction may still be mined, so its money stays reserved.
+    // An extension that was refused or lacked funds gives its money back to the budget. After any other failure the
+    // transaction may still be mined, so its money stays reserved.
     if extended.as_ref().is_err_and(|error| matches!(error.kind, ErrorKind::Refused | ErrorKind::Funds)) {
         context.job.update_rental(rental.index, |rental| {
             rental.cost = rental.cost.saturating_sub(reserved.max_cost);

@@ -13,7 +13,7 @@ use crate::status::{JobStatus, UnfetchedEnd};
 use crate::summary::JobState;
 use crate::{billing, deadlines, peek, renewal};
 
-/// A list of jobs waits no longer for a provider.
+/// How long a refresh waits for providers to tell how the command has ended, so that a list of jobs does not hang.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Prints the exit code and the time of the command's end, or nothing while the command runs.
 const PRINT_EXIT: &str =
@@ -42,6 +42,8 @@ impl JobStatus {
         if self.summary.state != JobState::Detached {
             return Ok(());
         }
+
+        // The chain tells what the open leases cost, and until when they are paid.
         let open = self.open_leases();
         let on_chain = try_join_all(open.iter().map(|lease| read_chain(client, *lease, self.renews))).await?;
         self.paid_until = on_chain.iter().filter_map(|lease| lease.paid_until).min();
@@ -66,6 +68,8 @@ impl JobStatus {
         if self.ended.is_some_and(|end| end.exit_code == Some(0)) {
             self.summary.done = self.summary.tasks;
         }
+
+        // A job that has not ended may never have started its command, while its lease is billed.
         if let Some(lease) = open.first().copied().filter(|_| self.ended.is_none()) {
             let printed = peek::script_output(&client.lease(lease), 0, PRINT_IDLE).await?;
             self.has_node_without_run = !printed.is_empty();

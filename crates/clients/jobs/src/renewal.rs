@@ -103,7 +103,8 @@ pub(crate) async fn watch(context: &Context, rental: &Rental, lease: u64) -> Res
     Ok(Duration::from_secs((status.period_seconds / LOOKS_IN_PERIOD).into()))
 }
 
-/// A mark of an earlier run stays, unless this run has a budget of its own.
+/// Reserves the rest of the budget, and lets the provider renew the lease for that sum. A mark from an earlier process
+/// stays as it is, unless the tenant has given this one a new budget.
 async fn mark(context: &Context, index: usize, id: u64) -> Result<()> {
     let _one_at_a_time = context.renewal_lock.lock().await;
     let lease = context.client.lease(id);

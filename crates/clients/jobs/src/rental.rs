@@ -27,7 +27,7 @@ use crate::{billing, inputs, payment, renewal};
 
 /// How long an order may take to be mined and decided, so that it can be ended.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);
-/// A quarter of the shortest time that a lease is paid for.
+/// How often a job looks whether its order has a lease to keep paid: a quarter of the shortest paid time.
 const MATCH_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 const CLOSE_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a job waits for an RPC that has failed while it orders: about five minutes.
@@ -46,6 +46,8 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
     let may_rent_several = spec.array.is_some() || spec.max_leases() > 1;
     let selection = if may_rent_several { Selection::Direct } else { Selection::Auction };
     let workload = Workload::new(manifest, options).within(job.rental(index).cost).selected_by(selection);
+
+    // Orders, and waits until the containers run. This `rental` is the keeper's, and not the journal's entry.
     let mut rental = context.keeper.rental(workload.preferring_ready_images());
     let note_order = |order| job.update_rental(index, |rental| rental.order = Some(order));
     let deployed = tokio::select! {
@@ -86,6 +88,7 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
     tokio::select! {
         uploaded = uploads => {
             if let Err(error) = uploaded {
+                // If the provider has ended the lease, the tenant learns how to mark that end publicly as false.
                 lease.suggest_mark().await;
                 return Err(error);
             }

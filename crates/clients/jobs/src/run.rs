@@ -15,7 +15,7 @@ use crate::summary::JobState;
 use crate::{buckets, checkpoint_transfer, rental, takeover};
 
 const CANCEL_INTERVAL: Duration = Duration::from_millis(500);
-/// The end of a job waits no longer for its gas, and then its summary has no total.
+/// How long the end of a job waits for the chain to tell its gas. Without the gas, its summary has no total.
 const GAS_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Job {
@@ -81,6 +81,8 @@ impl Job {
         if is_fetch && self.summary().state == JobState::Stopped && self.unstored_outputs().is_none() {
             context.emit(JobEvent::NothingToFetch { job: self.id().to_owned() });
         }
+
+        // Prepares the buckets, and claims the leases of an array that another computer has started.
         checkpoint_transfer::announce(&context);
         let mut stop = std::pin::pin!(stop);
         // The leases of an earlier run stay as they are if this fails.
@@ -94,6 +96,8 @@ impl Job {
                 () = &mut stop => return Ok(()),
             }
         }
+
+        // Runs the tasks until they have ended, or the job is asked to stop.
         let mut scheduler = Scheduler::new(Arc::clone(&context));
         let ran = tokio::select! {
             // The scheduler has to take the leases over before any stop, or they would be closed unfetched.
@@ -114,6 +118,8 @@ impl Job {
             // After a failure on this machine, such as a full disk, tasks go on. Their outputs can be fetched later.
             Err(error) => Err(error),
         };
+
+        // Closes the leases that need not stay open, and brings checkpoints and outputs to their final places.
         let kept = scheduler.end().await;
         let closed = self.close_leases(client, &kept).await;
         let delivered = checkpoint_transfer::finish(&context).await;

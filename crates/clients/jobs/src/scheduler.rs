@@ -3,6 +3,10 @@
 //!
 //! It acts on the decisions of others. [`Tasks`] knows what has to run, [`Fleet`] how many leases that needs, [`Supply`]
 //! whether and from whom they are ordered, and [`Outcome`] what becomes of a lease after a task.
+//!
+//! A *rental* is the journal's entry for one order and its lease, and `index` is its number there. A *check* repeats a
+//! finished task at another provider. The *join* is an array's last task, which gets the outputs of all others. A
+//! *spread* job has a lease for each of its nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -59,7 +63,8 @@ pub(crate) struct Scheduler {
     payments: JoinSet<()>,
     /// The leases that are ready and have no task.
     idle: Vec<Worker>,
-    /// The rentals that have to stay open after this run, which ends with the first of them.
+    /// The rentals that have to stay open after this run, since their tasks go on detached or their outputs are not
+    /// fetched. The loop ends as soon as there is one.
     kept: Vec<usize>,
 }
 
@@ -129,6 +134,7 @@ impl Scheduler {
         Ok(())
     }
 
+    /// Tells the tenant of the tasks that were held back, because an array's first tasks have all failed alike.
     fn report_held_tasks(&self) {
         let job = &self.context.job;
         let reason = self.tasks.reason_for_holding(job.description(), &job.state());

@@ -1,4 +1,7 @@
 //! A service from a template: an ordinary lease, with a random secret.
+//!
+//! This is what `Template` makes of a template that runs until its lease ends, such as a notebook. It has one lease and
+//! no controller, unlike the services of `iono service up`.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +23,7 @@ use crate::{billing, scripts};
 const SECRET_BYTES: usize = 16;
 /// The template whose server tells when it was last used.
 const JUPYTER: &str = "jupyter";
-/// A cache in memory gets this fraction of it. The model and its context need the rest.
+/// A program's cache gets the rented memory divided by this. The AI model and its context need the rest.
 const CACHE_DIVISOR: u32 = 8;
 const MILLICORES_PER_CORE: u32 = 1_000;
 /// A shorter time could end a notebook before its tenant has opened it.

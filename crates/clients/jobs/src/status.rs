@@ -79,7 +79,8 @@ pub struct UnfetchedEnd {
 }
 
 impl JobStatus {
-    /// Whether it is a single task that runs, and that another computer has started. That cannot start again here.
+    /// Whether the job is a detached single task that another computer has started. This computer can follow and fetch
+    /// it, but cannot start it again.
     pub fn can_only_be_followed(&self) -> bool {
         self.is_from_elsewhere && !self.summary.is_array && self.summary.state == JobState::Detached
     }

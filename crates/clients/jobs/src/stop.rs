@@ -1,4 +1,6 @@
 //! Ends a run in order on all nodes of a lease, by `stop.sh`.
+//!
+//! A *run* is one attempt at a task. The script signals its processes, and kills them after the job's grace period.
 
 use std::time::Duration;
 
@@ -12,7 +14,7 @@ const DEFAULT_GRACE_SECONDS: u32 = 60;
 /// What connecting and answering may take beside the waits of the script.
 const ANSWER_TIME: Duration = Duration::from_secs(45);
 
-/// What has come of a stop. Of several nodes, the last variant counts.
+/// The result of a stop. If nodes answer differently, the variant that is declared last counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stop {
     /// The run has its exit code.

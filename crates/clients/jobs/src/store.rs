@@ -20,6 +20,7 @@ use crate::summary::Summary;
 use crate::{deadlines, gas_note, inputs, job_name, last_error, manifest, outputs, renewal};
 
 /// The version of a job that its [`JobSpec`] describes in full.
+/// A job is saved with the lowest version that has all its options, so that earlier releases can read it if possible.
 const PLAIN_VERSION: u32 = 1;
 /// The version of a job with settings, or for attested providers. Earlier releases refuse it, since they would ignore
 /// these options.
@@ -88,6 +89,8 @@ impl JobStore {
         if let Some(checkpoint) = &settings.checkpoint {
             checkpoint.check(&spec, manifest::volume_bytes(&spec)?)?;
         }
+
+        // Chooses the token and the format's version, and saves the description.
         let tokens = client.tokens().await?;
         // A spending key spends only its own token.
         let token_of_key = client.chosen_spending_key().await?.map(|key| key.token().id.to_string());

@@ -1,4 +1,8 @@
 //! Decides which tasks still have to run, and what follows from each result: a retry, a check, or the join.
+//!
+//! A *check* repeats a finished task at another provider, to compare the results. The *join* is an array's last task,
+//! which gets the outputs of all others. If an array's first tasks all fail with the same exit code, as after a typo,
+//! the waiting tasks are *held* back, so that nothing more is paid for them.
 
 use std::collections::HashMap;
 
@@ -145,6 +149,7 @@ impl Tasks {
             return AttemptDecision::Good;
         }
 
+        // The attempt has failed. If retries are left, the next one avoids the providers that have had this task.
         let item = Item { task, is_check };
         let failed_at = self.failed_attempts.entry(item).or_default();
         failed_at.push(result.provider_id());

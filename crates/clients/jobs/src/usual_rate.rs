@@ -37,9 +37,11 @@ impl UsualRate {
         Self::above(median, MEDIAN_PRICE_FACTOR, token, full_seconds)
     }
 
-    /// The price that only the provider with the least gas takes. Its gas is most of what a short order locks.
+    /// A rate for a small budget: just above the price of the provider with the least gas, since gas is most of what a
+    /// short order locks.
     pub(crate) fn thrifty(cheapest_first: &[ListedPrice], token: &Token, full_seconds: u32) -> Option<Self> {
-        // Otherwise one provider could list no gas and any rent, and so set the price of all small jobs.
+        // Only rents near the median count. Otherwise one provider could list no gas and any rent, and so set the price
+        // of all small jobs.
         let median = cheapest_first.get(cheapest_first.len() / 2)?;
         let highest_rent = median.rent_dollars_per_hour * MEDIAN_PRICE_FACTOR;
         let usual = cheapest_first.iter().filter(|price| price.rent_dollars_per_hour <= highest_rent);

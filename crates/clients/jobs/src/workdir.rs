@@ -1,4 +1,5 @@
-//! Runs a job's command in a folder of its image: see `workdir.sh`.
+//! Runs a job's command in a folder of its image, such as `/app`, in place of `/job/work`. The script `workdir.sh` is
+//! put before the command, and links the job's inputs and outputs into that folder.
 
 use crate::job_path::WORK_FOLDER;
 use crate::scripts::{SCRIPT_NAME, shell_command, without_comments};

@@ -1,4 +1,7 @@
 //! Runs one task after the other on a lease: it follows each to its end, and fetches its outputs.
+//!
+//! A lease's containers are its *nodes*, numbered by *rank* from 0. If a job *runs once*, its container ends with the
+//! command and the provider closes the lease. The outputs are then read from the volumes that the provider keeps.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -25,7 +28,8 @@ use crate::task_log::TaskLog;
 use crate::task_range::JOIN_TASK;
 use crate::{billing, checkpoint_transfer, ended, inputs, outcome, outputs, renewal, scripts};
 
-/// A node looks for a task's end after pauses of its running time divided by this, so a short task is not delayed.
+/// The pause between a node's looks for a task's end is the task's running time divided by this. So the end of a short
+/// task is noticed soon.
 const PAUSE_DIVISOR: u32 = 50;
 const MIN_PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSE: Duration = Duration::from_millis(100);
@@ -88,6 +92,9 @@ impl Worker {
         if is_fetched && self.ending.is_stopped() && context.stop.is_cancelled() {
             return Ok(Outcome::Stopped);
         }
+
+        // A result is missing without a known cause. Either the volumes are deleted, or the provider may have ended the
+        // lease falsely, and the tenant learns how to state that publicly.
         let is_explained = is_fetched && self.ending.cause.is_some();
         if outcome.lacks_result() && !is_explained {
             if let Outcome::LeaseEnded(result) = &mut outcome
@@ -110,6 +117,7 @@ impl Worker {
 
         let mut saver = Saver::new(context, &self.lease, attempt);
 
+        // Follows the task until it ends. If the job is stopped first, the task is stopped too.
         let following = Box::pin(self.follow_and_save(context, attempt, &mut log, saver.as_mut()));
         let followed = context.stop.run_until_cancelled(following).await;
         let followed = match followed {
@@ -118,6 +126,8 @@ impl Worker {
             None if context.spec().array.is_some() && saver.is_none() => return Ok(Outcome::Stopped),
             None => Box::pin(self.stop(context, attempt, &mut log)).await,
         };
+
+        // The files of a lease that ends can be read only once its provider has closed and stopped it.
         let needs_kept_volumes = match followed {
             Ok(Followed::Exited(_) | Followed::GivenUp(Stop::Ended)) => runs_once,
             Err(Interruption::LeaseEnded) => true,
@@ -136,6 +146,7 @@ impl Worker {
             }
         }
 
+        // Turns the way in which following has ended into the task's result, or into an outcome for the lease.
         let mut task = match followed {
             Ok(Followed::GivenUp(_)) => {
                 return Ok(self.fetch_from_stopped_task(context, attempt, log, saver, result).await);
@@ -150,7 +161,8 @@ impl Worker {
                 match ended::ending(context, &self.lease, attempt, &mut log).await {
                     Ok(ending) => self.ending = ending,
                     Err(error) if runs_once => return Ok(Outcome::Unfetched(error)),
-                    // Only in an array can the lease have the checkpoint of another task.
+                    // The volumes do not tell whether the task has started. A single task counts as started, so that
+                    // its checkpoint is saved. In an array, that checkpoint could be another task's.
                     Err(_) => self.ending.has_started |= context.spec().array.is_none(),
                 }
                 result.exit_code = self.ending.code;
@@ -173,6 +185,8 @@ impl Worker {
             Err(Interruption::Failed(error)) if error.kind == ErrorKind::Workload => return Err(error),
             Err(Interruption::Failed(error)) => return Ok(self.provider_failed(context, result, error)),
         };
+
+        // Finds out why the task has ended, and fetches its outputs.
         self.ending.code = task.result.exit_code;
         // Only a lease that runs once ends with a container that is killed.
         if runs_once || !task.has_lease_ended {
@@ -209,7 +223,8 @@ impl Worker {
         if is_unanswered && billing::is_running(&context.client, self.lease.id()).await == Ok(false) {
             return Err(Interruption::LeaseEnded);
         }
-        // An earlier client may have started the task. Only in an array could the checkpoint be another task's.
+        // `Ended` and `Stuck` show that the task has started. Without an answer, an earlier client may have started it,
+        // so its checkpoint is saved. That does not hold in an array, where the checkpoint could be another task's.
         self.ending.has_started |= stop <= Stop::Stuck || (is_unanswered && context.spec().array.is_none());
         if stop != Stop::Ended {
             return Ok(Followed::GivenUp(stop));
@@ -398,6 +413,7 @@ impl Worker {
                 }
             }
 
+            // When the task has just started, a job with `--renew` lets the provider renew the lease.
             if progress.has_started() && !self.ending.has_started {
                 self.ending.has_started = true;
                 context.job.set_starting(false);

@@ -9,7 +9,8 @@ const TERMS_PREFIX: &str = "terms=";
 /// Longest contact or address of terms. With its prefix it fits into a feature that tenants' programs show.
 pub const MAX_ADDRESS_BYTES: usize = 150;
 
-/// A provider's abuse contact and terms. They are among its features, which every release passes on.
+/// A provider's abuse contact and terms. It states them as `abuse=…` and `terms=…` in its features, the list of strings
+/// that says what it offers, since programs of every release pass that list on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct AbusePolicy {
     /// The mail address or HTTPS URL at which the provider takes reports of abuse.

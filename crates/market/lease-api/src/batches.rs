@@ -1,5 +1,5 @@
-//! Joins the small pieces of an archive. Engines send 32 KiB and TLS 16 KiB at a time, and to wake another thread for
-//! each costs more than to copy it.
+//! Joins the small pieces of an archive's stream into larger ones. Container engines send 32 KiB at a time, and TLS 16
+//! KiB. Waking another thread for each such piece costs more than copying it.
 
 use std::time::Duration;
 

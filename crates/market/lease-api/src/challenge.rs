@@ -1,5 +1,10 @@
 //! What a provider does when Slark operators challenge it (SP-30, SP-40). The routes are public: operators prove
 //! by their secrets who they are, so an implementation checks these.
+//!
+//! A *slot* is the 24th part of an era. For each slot, operators are drawn to vote on a provider: they have a *seat*
+//! there. They send secrets that determine a puzzle, which the provider's machines solve in *parts*. In a *round*, each
+//! operator then sends a random nonce. All parts do a short walk through their memory and answer at once, and then work
+//! for ten seconds. The provider signs what each part claims to have done.
 
 use alloy::primitives::B256;
 use async_trait::async_trait;

@@ -24,7 +24,8 @@ pub(crate) fn is_requested(request: &Request) -> bool {
     request.headers().get(UPGRADE).is_some_and(|protocol| protocol == PROTOCOL)
 }
 
-/// Answers the upgrade, and passes bytes on until the client, the port or the right ends.
+/// Answers the upgrade, and passes bytes on until the client or the port closes, the caller loses access to the lease,
+/// or the provider stops.
 pub(crate) fn respond(
     request: Request,
     port: PortConnection,
@@ -34,7 +35,8 @@ pub(crate) fn respond(
     let silence = shared.limits.silence;
     shared.shells.spawn(async move {
         let Ok(client) = hyper::upgrade::on(request).await else { return };
-        // In this task, every piece would also poll the check of the right, whose lock all connections share.
+        // The bytes pass in a task of their own. In this one, every piece would also poll the check of the caller's
+        // access, whose lock all connections share.
         let passing = AbortOnDropHandle::new(tokio::spawn(pass_on(TokioIo::new(client), port, silence)));
         tokio::select! {
             _ = passing => {}

@@ -1,4 +1,8 @@
 //! What a provider does when Slark operators measure its GPUs (SP-41).
+//!
+//! A check has two *phases*, each started by nonces: the cards multiply matrices, and then walk through their memory.
+//! After each phase a card commits to its results. A third nonce chooses the rows and walks that it has to *open*, so
+//! that the operator can verify them. An operator has a *seat* if it was drawn to vote on this provider in the slot.
 
 use async_trait::async_trait;
 use iono_puzzle_gpu::Opening;

@@ -1,4 +1,7 @@
 //! Checks of every request about a lease, in this order: authentication, rate limit, access, audit record.
+//!
+//! A *wallet* is the escrow account for which a caller acts. A *stream* is a request that stays open, such as a shell,
+//! a log or a copy.
 
 use std::sync::{Arc, OnceLock};
 
@@ -63,6 +66,8 @@ impl Shared {
         action: Action,
     ) -> Result<OpenStream, ApiError> {
         let caller = self.authenticate(peer, lease, action).await?;
+
+        // A download from a closed lease is checked again as one from its kept volumes, which needs another right.
         let (action, session) = match self.authenticator.session(&caller, lease, action.need()).await {
             Err(Refusal::LeaseClosed(_)) if action == Action::CopyOut => {
                 (Action::CopyKept, self.authenticator.session(&caller, lease, Action::CopyKept.need()).await)

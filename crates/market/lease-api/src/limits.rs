@@ -1,6 +1,8 @@
 //! Limits on sizes, times, connections, request rates and open streams. Authenticated callers are limited per
 //! wallet. Before that, only a generous limit per address applies, which protects the signature check.
 //! The addresses of one IPv6 /64 count as one.
+//!
+//! A *wallet* is an escrow account.
 
 use std::hash::Hash;
 use std::net::IpAddr;

@@ -1,4 +1,7 @@
 //! The client's side of blobs, for providers with [`crate::Hosting::BLOBS`].
+//!
+//! A *blob* is a file, such as an image's layer, that is named by its SHA-256. The provider caches it for the lease's
+//! escrow account, so later leases need no second upload.
 
 use std::sync::Arc;
 use std::time::Duration;

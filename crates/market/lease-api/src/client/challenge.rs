@@ -1,5 +1,7 @@
 //! The client's side of challenges, for Slark operators. No request is repeated: an operator measures the time of
 //! each, and decides itself when it asks again.
+//!
+//! A *slot* is the period of one challenge, and `operator` is the id of the Slark operator that asks.
 
 use std::time::{Duration, Instant};
 

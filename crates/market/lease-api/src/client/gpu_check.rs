@@ -1,4 +1,7 @@
 //! The client's side of checks of GPUs, for Slark operators. No request is repeated, since an operator times them.
+//!
+//! A check has two *phases*: the cards multiply matrices, and then walk through their memory. They commit to the
+//! results. An *opening* reveals some rows of the products and some walks, which the operator verifies.
 
 use axum::body::Body;
 use http::Method;

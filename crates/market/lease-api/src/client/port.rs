@@ -14,8 +14,9 @@ use crate::request::WEBSOCKET_EXPECTED;
 use crate::{ReplicaPort, query};
 
 impl Client {
-    /// Connects to a port of a replica. This costs less than [`Client::forward`], but cannot end one direction alone.
-    /// Returns `None` if the provider's release has only that other way. The caller limits the time.
+    /// Connects to a port of a replica by an HTTP upgrade to plain bytes. This costs less than the WebSocket of
+    /// [`Client::forward`], but cannot end one direction alone. Returns `None` if the provider's release has only the
+    /// WebSocket. The caller limits the time.
     ///
     /// # Errors
     /// [`ClientError`].

@@ -1,4 +1,7 @@
-//! The client's side of rounds, for Slark operators. They need [`Client::with_seat`].
+//! The client's side of the rounds of a challenge, for Slark operators. The requests need [`Client::with_seat`].
+//!
+//! A provider's machines solve a challenge's puzzle in *parts*. In a *round*, each operator sends a random nonce. All
+//! parts do a short walk through their memory and answer at once, and then work for ten seconds.
 
 use alloy::primitives::B256;
 use axum::body::Body;

@@ -128,13 +128,16 @@ impl Client {
             if to >= test.time {
                 return Ok(());
             }
+
+            // Sizes the next piece so that it takes about a quarter of the test's time at the speed just seen.
             let growth = (test.time / PIECES).div_duration_f64(to - from).min(GROWTH);
             wanted = ((bytes as f64 * growth) as u64).clamp(FIRST_PIECE, largest);
         }
     }
 }
 
-/// Mbit/s in the second half of the time, or in all of it if that is more; `None` without pieces.
+/// The speed in Mbit/s during the second half of the time, or during the whole time if that speed is higher; `None`
+/// without pieces. A piece that began before the second half counts in proportion.
 fn megabits(pieces: &[Piece]) -> Option<u16> {
     let end = pieces.iter().map(|piece| piece.to).max()?;
     let since = |start: Duration| {

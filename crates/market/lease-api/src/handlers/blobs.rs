@@ -1,4 +1,7 @@
 //! Blobs of the lease's escrow account. The access log counts these requests as copies into the lease.
+//!
+//! A *blob* is a file, such as an image's layer, that is named by its SHA-256. The provider caches it for the escrow
+//! account, so later leases need no second upload.
 
 use axum::body::Body;
 use axum::extract::{RawQuery, State};

@@ -1,4 +1,7 @@
 //! Routes of the challenges. They are public, with their own limit per address.
+//!
+//! In a challenge, Slark operators test the provider during a period, the *slot*. Those that were drawn for it have a
+//! *seat*. The last argument of `admit` is the number of bytes that a request transfers, which count against the limit.
 
 use alloy::primitives::Keccak256;
 use axum::body::{Body, HttpBody as _};
@@ -54,6 +57,9 @@ pub(crate) async fn put_secret(
     let service = admit(&shared, &peer, 0)?;
     let SecretRequest { secret } = json(body).await?;
     let receipt = service.put_secret(slot, operator, secret).await?;
+
+    // Anybody can name an operator in a path. So the address that has sent the operator's secret gets a budget of its
+    // own for transfers, which others cannot use up.
     shared.limiter.transfers.note_secret(slot, operator, peer.address().ip());
     Ok((StatusCode::ACCEPTED, Json(receipt)))
 }

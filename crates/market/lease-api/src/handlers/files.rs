@@ -32,6 +32,7 @@ fn stalled() -> ApiError {
     ApiError::unavailable("stalled", message, 1)
 }
 
+/// The body of an upload, which fails beyond `limit` bytes or when the client stalls.
 pub(super) fn incoming(body: Body, limit: u64) -> ByteStream {
     let pieces = futures::stream::try_unfold(limit_size(body, limit), |mut pieces| async move {
         let piece = tokio::time::timeout(STALL_TIMEOUT, pieces.next()).await.map_err(|_| stalled())?;
@@ -126,8 +127,8 @@ pub(crate) async fn delete_volumes(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Aborts the download when the caller loses access or stalls; it notices the missing end of the body. A task of its own
-/// does that, since a body is not polled while its client does not read.
+/// Passes an archive on, and aborts it when the caller loses access or stops reading. The caller notices that by the
+/// missing end of the body. This runs in a task of its own, since a body is not polled while its client does not read.
 pub(super) fn while_allowed(archive: ByteStream, mut open: OpenStream) -> ByteStream {
     let ((sender, mut pieces), (finished, end)) = (mpsc::channel(MAX_QUEUED_PIECES), oneshot::channel());
     tokio::spawn(async move {

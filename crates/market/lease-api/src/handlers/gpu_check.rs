@@ -1,4 +1,8 @@
-//! Routes of the checks of GPUs. Only operators with a seat may use them.
+//! Routes of the checks of GPUs. Only Slark operators with a *seat* may use them: those that were drawn to vote on this
+//! provider in the slot.
+//!
+//! A check has two *phases*: the cards multiply matrices, and then walk through their memory. They commit to the
+//! results. An *opening* reveals some rows of the products and some walks, which the operator verifies.
 
 use std::sync::Arc;
 

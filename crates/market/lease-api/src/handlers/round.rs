@@ -1,4 +1,7 @@
-//! Routes of rounds. The operator's signature is checked before a body is read.
+//! Routes of the rounds of a challenge. The Slark operator's signature is checked before a body is read.
+//!
+//! A provider's machines solve a challenge's puzzle in *parts*. In a *round*, each operator sends a random nonce. All
+//! parts do a short walk through their memory and answer at once, and then work for ten seconds.
 
 use axum::Json;
 use axum::body::Body;

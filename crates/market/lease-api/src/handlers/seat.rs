@@ -1,4 +1,5 @@
-//! Checks that a request is from the operator in its path.
+//! Checks that a request is from the Slark operator that its path names. An operator that was drawn to vote on this
+//! provider in a slot has a *seat*, and sends its signature of that seat as a bearer token.
 
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ pub(crate) struct ProvenSeat {
     pub(crate) slot: u64,
     pub(crate) operator: u32,
     pub(crate) service: Arc<dyn ChallengeService>,
-    /// Whether the request had a signature, which earlier rules do not ask for.
+    /// Whether the request had a signature. If the era's rules ask for none, a request without one passes too.
     pub(crate) is_signed: bool,
 }
 
