@@ -78,8 +78,8 @@ pub struct Network {
 }
 
 impl Network {
-    /// Says that a service of this network is not in the market of `book`, if both are on one chain. That is what its
-    /// tenant finds after a move.
+    /// The error for a command that works in the market of `book`, while the service is in another market of the same
+    /// chain. A tenant gets it after switching to another market and leaving the service behind.
     pub fn refusal_in(&self, book: &AddressBook, name: &str) -> Option<Error> {
         if self.book.chain_id != book.chain_id || self.book.is_same_market(book) {
             return None;
@@ -99,7 +99,8 @@ pub struct Terms {
     pub max_rate: Rate,
     /// Where the highest price is from, which decides whether the next `up` keeps it.
     pub origin: RateOrigin,
-    /// What the replicas leave of the daily limit and of the balance, in the token's smallest unit.
+    /// The part of the daily limit and of the balance that is kept for the lease of a hosted controller, so that
+    /// replicas may not use it. It is in the token's smallest unit, and zero without such a lease.
     pub reserve: U256,
 }
 
@@ -239,7 +240,8 @@ impl ListenerSettings {
         }
     }
 
-    /// Whether a running gateway can take the other settings. It takes only new API keys.
+    /// Whether a running gateway can change to the other settings without a restart. Only the API keys and the public
+    /// URL may differ.
     pub fn has_same_sockets(&self, other: &Self) -> bool {
         let api_keys = other.api_keys.clone();
         let public_url = other.public_url.clone();

@@ -7,7 +7,8 @@ use crate::folder::Folder;
 use crate::service_key::ServiceKey;
 use crate::status::Status;
 
-/// A controller extends a replica before less than this part of the ordered time is left, also when money is short.
+/// A controller extends a replica before less than a quarter of the ordered time is left, also when money is short. So
+/// a replica with less time left shows that no controller runs.
 const MIN_PART_LEFT: u64 = 4;
 
 /// The paid time of a replica.

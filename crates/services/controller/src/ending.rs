@@ -47,7 +47,8 @@ impl ServiceKey {
     /// Closes all that the service has, and deletes its folder. If the account owns a key that was made for this service,
     /// that is revoked and emptied.
     ///
-    /// `save_data` runs when a revoked key's gateway has lost its way to the replicas. If it fails, no lease is closed.
+    /// `save_data` runs after the revocation, which cuts the gateway off from the replicas. If it fails, no lease is
+    /// closed.
     pub async fn end(
         &self,
         account: PrivateKeySigner,
@@ -62,7 +63,8 @@ impl ServiceKey {
             .hint("`iono spending-key revoke` ends a spending key"));
         }
         let signers = self.own_signers(account).await?;
-        // This comes first, since a stolen key could claim the group again.
+        // The revocation comes first. Otherwise a thief of the signer could claim the ended group again, and order in
+        // it.
         if signers.is_some() && self.key.info().await?.signer.is_some() {
             self.key.revoke().await?;
         }

@@ -1,4 +1,8 @@
 //! The groups in which a spending key lists a service's orders, and the claims that have a fixed meaning.
+//!
+//! A service has one group for its replicas, and one for its hosts, the leases in which a hosted controller runs. Each
+//! group has a claim: 32 bytes in the key's contract that say which controller may order in it. The claim is zero in a
+//! group that was never used.
 
 use alloy::primitives::B256;
 use iono_client::spending_keys::{HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, check_key_name, group_name};

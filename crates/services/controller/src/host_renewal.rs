@@ -13,11 +13,11 @@ use iono_client::{Client, Result};
 use iono_primitives::LeaseId;
 use iono_time::{Timestamp, days};
 
-/// For how long a host renews beyond its next two periods, unless somebody moves that on.
+/// For how long a host renews beyond its next two periods, unless its renewal is prolonged.
 pub const HOST_RENEWAL_TIME: Duration = days(30);
 /// The end of a host's renewal is moved by at least this much, since each move costs gas.
 const MIN_STEP: Duration = days(7);
-/// Earlier releases named a last time beyond this, in place of none.
+/// A last time that is further ahead than this stands for a renewal without an end. Such a renewal gets a real end.
 const ENDLESS: Duration = days(100 * 365);
 
 /// Lets a host's lease renew for `span` from now. It sends nothing if its renewal reaches about as far already.

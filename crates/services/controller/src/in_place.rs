@@ -37,8 +37,9 @@ pub(crate) fn manifest_for(workload: &Workload, running: &LeaseManifest) -> Salt
     SaltedManifest::new(B256::from_slice(&salt), manifest)
 }
 
-/// The version of a lease's manifest. A former signer may have ordered any manifest, so one that states a known version
-/// has to be exactly that.
+/// The version that a lease's manifest states, or `None` if it states none or is forged. An earlier signer of the
+/// spending key, whose secret may be stolen, could have ordered any manifest. So a manifest that states one of the
+/// `known` versions has to equal the manifest of that version.
 pub(crate) fn version_of(agreed: &SaltedManifest, known: &[Workload]) -> Option<Version> {
     let stated = version_in_salt(agreed.salt()).or_else(|| version_in_variable(agreed.manifest()))?;
     let manifest = without_versions(agreed.manifest());
@@ -82,8 +83,9 @@ pub(crate) fn needs_no_download(running: &LeaseManifest, next: &LeaseManifest) -
     next.services.iter().all(is_present)
 }
 
-/// The highest price for `next` in a lease that has `running` at this rate. Its provider has no rival for the new price,
-/// and could otherwise ask for the service's highest one, however little the resources change.
+/// The highest price to accept for an update to `next`, in a lease that runs `running` at `rate`. No other provider
+/// bids on an update. Without this bound, the lease's provider could ask for the service's highest price, however
+/// little the resources change.
 pub(crate) fn max_rate(running: &LeaseManifest, next: &LeaseManifest, rate: Rate) -> Rate {
     // The present price says nothing about other cards.
     if gpus(running) != gpus(next) {

@@ -80,7 +80,8 @@ impl ServiceKey {
                 format!("If you no longer need the service, `iono service down {name}` closes them"),
             ));
         }
-        // An interrupted `down` leaves this, and so does a thief who ends the service.
+        // A service can have ended while its key still has a signer or money: after an interrupted `down`, or if a
+        // thief of the signer has ended it.
         let is_in_use = key.signer.is_some() || !key.free.is_zero();
         if claim == groups::ENDED && self.key.name() == self.name && is_in_use {
             let remedy = format!("`iono service down {name}` revokes and empties it");

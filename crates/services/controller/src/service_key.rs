@@ -1,4 +1,8 @@
 //! A service as the chain knows it: a name among the groups of a spending key.
+//!
+//! A spending key lists orders in named groups. A service has one group for its replicas, and one for its hosts, the
+//! leases in which a hosted controller runs. A group's claim says which controller may order in it, or that the service
+//! is only funded or has ended.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -40,8 +44,9 @@ impl ServiceKey {
         Self { name: name.to_owned(), wallet: key.wallet(), key, client: client.clone() }
     }
 
-    /// Finds a service among the account's spending keys, or in the key of one wallet. One that has ended is found only
-    /// if no other has the name. So is a key of that name whose first `up` was interrupted.
+    /// Finds a service among the account's spending keys, or in the key of one wallet. A live service comes first.
+    /// Without one, this finds a service of that name that has ended, or a key of that name whose first `up` was
+    /// interrupted.
     pub async fn find(client: &Client, name: &str, wallet: Option<u64>) -> Result<Option<Self>> {
         groups::check_name(name)?;
         let mut live = Vec::new();
@@ -120,7 +125,7 @@ impl ServiceKey {
         self.end_orders(Orders::HostsBut(kept)).await
     }
 
-    /// Returns the numbers of some orders when none of them is open any more.
+    /// Ends the chosen orders and their leases, and tries again until none is open. Returns their numbers.
     pub(crate) async fn end_orders(&self, which: Orders) -> Result<Vec<u64>> {
         let mut ended = BTreeSet::new();
         let mut retries = END_RETRY.start();

@@ -128,8 +128,9 @@ impl Signers {
         returned
     }
 
-    /// The signers that the key has ever named. They are the first ones. Their balances and nonces would not tell, since
-    /// a signer with a sponsor holds nothing, and one with tokens can give them away by a permit.
+    /// The signers that the key has ever named, which are the first ones in the order of derivation. Balances and
+    /// nonces would not show which were used: a signer with a sponsor holds nothing, and one with tokens can give them
+    /// away by a permit, without a transaction of its own.
     async fn used(&self) -> Result<Vec<SignerSecret>> {
         let named = self.service.key.past_delegates().await?;
         Ok(self.all().take_while(|secret| named.contains(&secret.address())).collect())

@@ -265,7 +265,7 @@ impl Status {
         self.replicas.iter().filter_map(|replica| replica.ends_at).min()
     }
 
-    /// The findings of a status from an earlier release. A controller of 0.4.0 writes only states and warnings.
+    /// Derives findings for a status file that has none. A controller of release 0.4.0 writes only states and warnings.
     fn findings_of_released_controller(&self) -> Vec<Finding> {
         let State::Known(state) = self.state else { return Vec::new() };
         let name = &self.name;
@@ -343,7 +343,8 @@ impl ReplicaStatus {
         status.provider = order.provider().map(|id| id.0);
         if let Stage::Running(words) = &order.stage {
             status.ends_at = Some(words.end);
-            // Otherwise an idle controller would write its status each second.
+            // The time is rounded down to minutes. Otherwise it would change each second, and an idle controller would
+            // write its status as often.
             status.seconds_left = Some(words.end.saturating_sub(now.as_secs()) / MINUTE * MINUTE);
             status.rate_per_hour = Some(words.rate().hourly());
         }

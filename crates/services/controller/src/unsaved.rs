@@ -1,4 +1,7 @@
 //! The findings of a service with volumes whose controller has stopped.
+//!
+//! Only a controller takes snapshots. Without one, the latest writes exist only in the primary, the lease that has the
+//! service's data, and are lost when its provider deletes the volumes.
 
 use iono_health::{Finding, Kind, Severity};
 use iono_service_rules::health;

@@ -1,5 +1,8 @@
 //! The vault of a service with volumes. It has nothing but that service's snapshots, since the controller's credential
 //! opens all of it. Its name follows from the service's, so the owner's key alone finds it.
+//!
+//! Beside the snapshots, the vault stores the roles of the replicas, which say which lease is the primary: the one that
+//! has the service's data. In a handover, the data moves from that lease to its replacement.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -98,8 +101,9 @@ pub async fn provide(
     Ok(())
 }
 
-/// Raises the vault's daily limit to fit the snapshots of full volumes, since the controller cannot do that when they
-/// have piled up. Returns the new limit. One that the owner has named stays.
+/// Raises the vault's daily limit so that it pays for the snapshots of full volumes. The owner does this in advance,
+/// since the controller cannot raise the limit once the snapshots have piled up. Returns the new limit. A limit that
+/// the owner has named is not changed.
 pub async fn fit_daily_limit(description: &Description, access: &Access) -> Result<Option<Amount>> {
     let Some(snapshots) = &description.snapshots else { return Ok(None) };
     let volumes = declared_volumes(&description.workload.manifest.lease.services)?;
@@ -109,12 +113,13 @@ pub async fn fit_daily_limit(description: &Description, access: &Access) -> Resu
     vault.fit_daily_limit_to(max_billed_bytes(volume_bytes, snapshots, undo_time)).await
 }
 
-/// The most bytes that the vault is billed for. Each snapshot is a full copy, and a pruned one is billed for the
-/// vault's undo time.
+/// The most bytes that the vault is billed for. Each snapshot is a full copy. A pruned one is still billed for
+/// `undo_time`, the retention during which the vault can bring back what was deleted.
 fn max_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_time: Duration) -> u64 {
     // A new snapshot is stored before the oldest one is pruned.
     let stored = u64::from(snapshots.keep.get()) + 1;
-    // A dishonest indexer can take the limit each day, so it does not follow an interval of minutes.
+    // A dishonest indexer can take the whole daily limit each day. So an interval below an hour does not raise the
+    // limit further.
     let interval = snapshots.interval.max(Duration::from_hours(1));
     let pruned = undo_time.as_secs().div_ceil(interval.as_secs());
     volume_bytes.saturating_mul(stored + pruned)
@@ -188,7 +193,7 @@ pub async fn primary(service: &ServiceKey, access: &Access) -> Result<Option<Pri
     Ok(Some(Primary { is_open, lease, is_known, series }))
 }
 
-/// Fails if the service may have data, and `access` has not the key that opens its vault.
+/// Fails if the service may have data, and the key in `access` is not the owner's, which alone opens the vault.
 pub async fn require_owners_key(service: &ServiceKey, access: &Access) -> Result<()> {
     let owner = service.key.owner();
     if owner == access.wallet.address() || access.client.chain().book.usage_book.is_none() {
@@ -200,7 +205,7 @@ pub async fn require_owners_key(service: &ServiceKey, access: &Access) -> Result
     Err(Error::new(ErrorKind::Usage, format!("only the key of {owner} opens the vault {}", access.name)))
 }
 
-/// The lease, and whether the vault knows it.
+/// The lease that has the service's data, and whether the vault's records know that lease.
 async fn find_lease_with_data(service: &ServiceKey, series: &Series) -> Result<Option<(LeaseId, bool)>> {
     let recorded = StoredRoles::read_if_there(series).await?.map(|stored| stored.roles);
     let leases = running_leases(service).await?;

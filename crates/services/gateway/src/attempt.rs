@@ -82,7 +82,8 @@ pub(crate) async fn attempt(request: &Outgoing, member: &Member) -> Result<Respo
             // Its future is large and seldom needed, so it is kept out of this one.
             None => Box::pin(open(request.worker, member)).await.map_err(Failure::NotSent)?,
         };
-        // The replica may have closed the idle connection at that moment, which says nothing against it.
+        // The replica may have closed the idle connection just as it was reused, which is no fault. So the loop tries
+        // once more with a new connection, if that is safe for the request.
         match exchange(request, member, connection).await {
             Err(Failure::NotSent(_)) if is_reused => {}
             Err(Failure::Broken(_)) if is_reused && request.is_repeatable => {}

@@ -1,4 +1,9 @@
 //! Which replica gets a request. There is no I/O here.
+//!
+//! Usually that is the least busy healthy replica. A suspect is a replica that passes its probes, but has failed its
+//! last requests. To find out whether the replica or the requests are at fault, a request goes by a draw, the toss of a
+//! coin, either to the suspect or to a trusted replica. A replica that was found at fault counts as unhealthy, and gets
+//! a request on trial now and then.
 
 /// A suspect that has so many more requests than a trusted replica gets no further ones by a draw. It may only be slow.
 const MAX_LEAD_OF_SUSPECT: usize = 8;

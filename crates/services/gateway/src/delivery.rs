@@ -1,4 +1,10 @@
 //! Takes one request to a replica, and to further ones until it is served or may not be sent again.
+//!
+//! A slot is a request's place among those that one replica may have at a time. A request is repeatable if it is
+//! idempotent and its body is kept. Several attempts can run at once, and the first good answer wins.
+//!
+//! The results also count as evidence about the replicas. A failure speaks against a replica if another one serves the
+//! same request, and does not if the request fails elsewhere too.
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -45,7 +51,8 @@ pub(crate) struct ReplicaResponse {
 struct Running<'a> {
     slot: Slot,
     started: Instant,
-    /// Is present while this attempt can explain why its replica is silent.
+    /// Is present while this attempt may plausibly still be in work. The probes then take a silent replica for busy,
+    /// and not for hanging.
     long_request: Option<LongRequest>,
     result: Pin<Box<dyn Future<Output = AttemptResult> + Send + 'a>>,
 }

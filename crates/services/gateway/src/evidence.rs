@@ -6,8 +6,12 @@
 //! - A repeatable request fails here, and the same request is served elsewhere.
 //! - A request of any kind goes by the toss of a coin either to the suspect or to a trusted replica.
 //!
-//! A request that is served here, or a compared one that fails elsewhere, refutes all evidence so far. A visitor
-//! would have to guess every toss, and each refutation brings more of them.
+//! "Here" is the replica under suspicion. A request that is served here, or a compared one that fails elsewhere,
+//! refutes all evidence so far. To frame a replica, a visitor would have to guess every toss, and refutations raise the
+//! number of tosses.
+//!
+//! With enough evidence the replica is condemned. It then leaves the rotation, and gets a request on trial now and
+//! then.
 
 use std::time::Duration;
 
@@ -96,7 +100,8 @@ impl Evidence {
             Comparison::ServedElsewhere => self.served_elsewhere = self.served_elsewhere.saturating_add(1),
             Comparison::FailedElsewhere => self.refute(),
         }
-        // Twice as many tries make each four times less likely to succeed, so all of them together stay unlikely.
+        // Whenever the number of refutations doubles, one more comparison of each kind is needed. That makes a
+        // visitor's next try four times less likely to succeed, so all tries together stay unlikely.
         let needed = MIN_COMPARISONS + self.refutations.saturating_add(1).ilog2();
         if self.failed_here >= needed && self.served_elsewhere >= needed {
             self.trials = Some(Trials { next: now + FIRST_TRIAL_PAUSE, pause: FIRST_TRIAL_PAUSE });

@@ -13,7 +13,7 @@ const PROBE_PAUSE: Duration = Duration::from_millis(500);
 const CONFIRMATION_PAUSE: Duration = Duration::from_millis(100);
 /// A probe is never late before this. It allows five round trips to a peer that is 250 ms away.
 const MIN_PROBE_TIMEOUT: Duration = Duration::from_millis(1_250);
-/// A slow probe is forgotten by this share with each further one, which halves it in about a minute.
+/// With each probe, the remembered time of the slowest one shrinks by 1/170, which halves it in about a minute.
 const FORGETTING_DIVISOR: u32 = 170;
 
 /// What the gateway knows about a replica.

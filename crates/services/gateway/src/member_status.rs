@@ -1,4 +1,7 @@
 //! What probes and visitors' requests together say about one replica.
+//!
+//! A `Member` is the part of a replica that requests and probes share. A replica is condemned if it passes its probes,
+//! but fails requests that other replicas serve.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;

@@ -23,7 +23,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const ALWAYS_SAFE_IDLE_TIME: Duration = Duration::from_millis(1_500);
 /// A request needs up to this much longer to reach the replica than the gateway's clock shows.
 const ROUND_TRIP_MARGIN: Duration = Duration::from_secs(1);
-/// So many unsuitable connections may stay open when a new one is opened, since a provider limits their number.
+/// So many idle connections may stay open when none of them suits a request and a new one is opened. The older ones are
+/// closed, since a provider limits the number of connections.
 const MAX_PASSED_OVER: usize = 16;
 /// Longest reason for a failure that is kept. A provider's own words can be part of the reason for a failure.
 const MAX_REASON_CHARACTERS: usize = 300;

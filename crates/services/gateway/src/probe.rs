@@ -1,4 +1,7 @@
 //! Probes a replica over the connections that visitors use.
+//!
+//! A server with one worker answers no probe while it works on a long request. So a silent replica that holds such a
+//! request counts as busy and not as failed, as long as its provider answers and the busy timeout has not passed.
 
 use std::convert::Infallible;
 use std::sync::Arc;

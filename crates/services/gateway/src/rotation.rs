@@ -46,7 +46,8 @@ pub(crate) struct Rotation {
 /// A request's place at a replica. The replica has drained only when all of these are dropped.
 pub(crate) struct Slot {
     pub(crate) member: Arc<Member>,
-    /// The replica that is being compared, if this one was chosen by a draw.
+    /// The suspect, if this slot was chosen by a draw: the toss of a coin between a replica whose last requests have
+    /// failed and a trusted one. The request's result is then evidence about the suspect, whichever of the two got it.
     suspect: Option<ReplicaId>,
     rotation: Arc<Rotation>,
 }

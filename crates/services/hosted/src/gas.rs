@@ -10,7 +10,7 @@ use iono_time::DAY;
 /// A host's signer gets money for the gas of this many days and no more, since the host's provider can take it.
 const USUAL_DAYS: u64 = 30;
 
-/// The gas that extending the least number of replicas takes.
+/// The gas that it takes to keep extending the leases of the service's minimum number of replicas.
 #[derive(Debug, Clone, Copy)]
 pub struct GasNeed {
     replica_count: u64,

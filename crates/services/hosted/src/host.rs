@@ -59,7 +59,8 @@ impl Host {
     }
 }
 
-/// Whether the group of hosts has a claim that `down` has not ended.
+/// Whether the service is hosted. The spending key lists a service's hosts in a group of orders, whose claim is zero
+/// until the first host is ordered, and `ENDED` after `down`.
 pub(crate) async fn is_hosted(service: &ServiceKey) -> Result<bool> {
     let claim = service.key.group(groups::host(&service.name)).await?.controller;
     Ok(!claim.is_zero() && claim != groups::ENDED)

@@ -29,8 +29,8 @@ use crate::{Progress, budget, host, order};
 /// The retries while a command waits for a new host's controller. A controller needs some seconds for its first status,
 /// and longer on a busy machine.
 const START_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(180);
-/// For how long a host with a published image renews. The controller in a published image may be of a release that does
-/// not move the last time of its host's renewal on.
+/// For how long a host renews if it runs an image that the owner has named. A controller usually postpones the end of
+/// its host's renewal while it runs, but the `iono` in such an image may be too old to do that.
 const PUBLISHED_IMAGE_RENEWAL_TIME: Duration = days(365);
 
 /// The owner's side of a service whose spending key exists and has its deposit.
@@ -149,7 +149,7 @@ impl Plan {
         let period_seconds = period_seconds(host).await?;
         complete(description, host, period_seconds, progress).await?;
         owned.write(description, &self.wanted, &running.history).await?;
-        // A running gateway takes only new API keys.
+        // A running gateway can take new API keys, but other changes of its settings need a restart.
         let earlier = self.survey.description.as_ref();
         if earlier.is_some_and(|earlier| !earlier.listener.has_same_sockets(&description.listener)) {
             progress("restarting the host with the new settings");
@@ -166,9 +166,9 @@ impl Plan {
         renew_host_for(&self.client, LeaseId(host.lease.id()), period_seconds, span).await
     }
 
-    /// Updates the host's lease to a new manifest. The signer sends this, so that the new price counts against the
-    /// daily limit. The owner has no limit, and the host's provider has a say in both the price and the time that is
-    /// left.
+    /// Updates the host's lease to a new manifest. The signer sends the update, so that the daily limit bounds its
+    /// cost. An update by the owner would have no bound, although the host's provider has a say in both the new price
+    /// and the time for which it is paid.
     async fn update_lease(&self, host: &Host, secret: &SignerSecret) -> Result<()> {
         let owners_client = self.client.clone();
         let builder = self

@@ -44,8 +44,9 @@ pub(crate) struct HostManifest {
     pub(crate) volume_mib: u32,
 }
 
-/// The size at which a volume has room for further images. A new one has neither a size nor free bytes. Growing restarts
-/// the host, so it leaves room for the next version too.
+/// The size in MiB that the host's volume needs to take further images of `image_bytes`. For a new volume,
+/// `present_mib` and `free_bytes` are 0. Growing a volume restarts the host, so it grows by twice the need, which
+/// leaves room for the next version too.
 pub(crate) fn volume_mib(present_mib: u32, free_bytes: u64, image_bytes: u64) -> u32 {
     let needed_mib = (image_bytes >> 20) * IMAGE_COPIES + SPARE_MIB;
     let has_room = image_bytes == 0 || needed_mib <= free_bytes >> 20;

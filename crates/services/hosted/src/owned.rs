@@ -45,7 +45,8 @@ impl OwnedHost {
 
     /// What the owner has sent to the host last, from any machine.
     pub(crate) async fn read(&self) -> Result<(Description, SealedFields)> {
-        // The copy is read first, so that another command here cannot make the host's text look old.
+        // The copy is read first. Otherwise another command on this machine could update both between the two reads,
+        // and the host's file would look older than the copy.
         let seen = self.read_copy()?.and_then(|copy| self.seal.open(&copy));
         let file = self.read_file().await?;
         let fields = self.seal.open(&file).ok_or_else(|| self.distrust("is not one that you sent"))?;
@@ -62,7 +63,9 @@ impl OwnedHost {
         Ok((description, fields))
     }
 
-    /// Replaces the description from which this one was made. That has `history`, which is empty for a new host.
+    /// Seals a description and writes it to the host. `history` has the ids that were sealed with the description that
+    /// the caller has read and changed, and is empty for a new host. Fails if the host has another sealed description
+    /// by now.
     pub(crate) async fn write(
         &self,
         description: &Description,

@@ -28,8 +28,8 @@ use crate::program::{self, Program};
 use crate::survey::Survey;
 use crate::{Progress, budget, bundlers, rpc};
 
-/// The default period of a host's lease. Each period pays the provider's gas, which at 1 gwei is the rent of two days.
-/// A lost host is billed until the end of its period, so that is not much longer.
+/// The default period of a host's lease. Each period pays the provider's gas, which at 1 gwei costs as much as two days
+/// of rent, so a short period is wasteful. A long one is costly too, since a lost host is billed until its period ends.
 const USUAL_PERIOD_SECONDS: u32 = 3 * DAY as u32;
 /// The periods that an owner may choose for a host's lease. The provider stops a container half a minute before its
 /// lease ends, and renews it half a period before. With a renewal, a lease is paid for one and a half periods.

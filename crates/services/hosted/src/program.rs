@@ -55,10 +55,10 @@ struct Contents {
     architecture: &'static str,
 }
 
-/// The program for a host, unless this one has to be packed for it.
+/// The program that a host should run. `None` means that the running `iono` has to be packed for it.
 ///
-/// Another program restarts the host. So a running one is kept, unless the user names another image, or this `iono` is of
-/// a later release than the one that was packed.
+/// A change of the program restarts the host. So the program of a running host is kept, unless the user names another
+/// image, or this `iono` is of a later release than the one that was packed.
 pub(crate) fn choose(
     named_image: Option<&str>,
     running: Option<&Program>,
@@ -84,7 +84,7 @@ fn numbers_of(release: &str) -> Vec<u64> {
     release.split('.').map(|number| number.parse().unwrap_or(0)).collect()
 }
 
-/// Whether this program runs in a provider's container.
+/// Whether this program could run in a provider's container, which needs Linux on x86-64 or ARM64.
 pub(crate) fn can_pack() -> bool {
     architecture().is_some()
 }

@@ -75,7 +75,8 @@ impl Host {
         let name = &self.service.name;
         let lease = self.lease.id();
         let trouble = match self.condition().await? {
-            // The money is told by the chain, since the host's provider could hide what it spends.
+            // The funds are taken from the chain and not from the host's status, in which its provider could hide what
+            // it spends.
             Condition::Running(status) => {
                 let daily_cost = self.with_own_rent(status.daily_cost).await?;
                 return self.with_warnings(Status { funds: on_chain.funds, daily_cost, ..*status }).await;

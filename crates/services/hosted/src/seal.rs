@@ -16,7 +16,8 @@ use crate::manifest::HostManifest;
 
 /// Keeps these hashes apart from all else that is derived from the owner's key.
 const CONTEXT: &[u8] = b"Ionosphere host seal 1";
-/// A machine that has missed more changes than these has to forget what it has seen.
+/// The number of earlier ids that a description lists. A machine that has missed more changes refuses the description
+/// until its own copy is deleted.
 const MAX_HISTORY: usize = 1_000;
 
 /// The secret for one lease of one spending key.

@@ -31,7 +31,8 @@ pub async fn wait_for_delivery(folder: &Folder) -> Result<()> {
     let listener = listener.or_fail(ErrorKind::Setup, format_args!("cannot listen on {listen}"))?;
     // Its only client is the provider's router, which has the limits.
     let mut server = Server::new(listener, ConnectionLimits::NONE);
-    // Clients take the status 503 for the router's own, which says that the container does not answer.
+    // The status is 404, since clients would take 503 for the answer of the provider's router, which means that the
+    // container does not answer.
     let router =
         Router::new().fallback(async || (StatusCode::NOT_FOUND, "The service is being installed.\n"));
     let protocol = Protocol::Http1(Http1 { header_timeout: HEADER_TIMEOUT, max_buffer_bytes: None });

@@ -21,10 +21,10 @@ use crate::state::State;
 
 /// Longest time for which an amount counts against a spending key's daily limit.
 pub(crate) const LIMIT_WINDOW: Duration = Duration::from_hours(25);
-/// A lease is extended by its duration when less than this part of it is left.
+/// A lease is extended by its duration when less than half of that is left.
 const EARLY_PART: u64 = 2;
-/// If money is short or the replica does not serve, the lease gets this part of its duration when less than that is
-/// left.
+/// If money is short or the replica does not serve, the lease is extended by only a quarter of its duration, and only
+/// when less than a quarter is left.
 pub(crate) const LATE_PART: u64 = 4;
 /// The gas of an order, and of deciding it if no matchmaker does, in extensions.
 const TRANSACTIONS_PER_ORDER: u64 = 4;

@@ -210,8 +210,8 @@ impl<'a> Member<'a> {
         Self { replica, track, condition, flaw, is_crowded: false, next_version: None }
     }
 
-    /// Orders replicas by how much the service needs them. Of equal ones the newest goes first, unless one drains
-    /// already.
+    /// Orders replicas by how much the service needs them, the most needed first. Of otherwise equal ones the newest
+    /// comes last and so is closed first, unless another one drains already.
     fn rank(&self) -> (Condition, Option<Flaw>, bool, bool, LeaseId) {
         let is_draining = self.track.recent.draining_for.is_some();
         (self.condition, self.flaw, self.is_crowded, is_draining, self.replica.id)

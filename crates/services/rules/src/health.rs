@@ -2,6 +2,9 @@
 //!
 //! A [`State`] says what the controller is doing, and only the most important one is shown. Whether anything serves, and
 //! whether data was lost, does not depend on it: [`Outages`] and [`Losses`] keep track of those.
+//!
+//! A finding is something that needs the owner's attention. Its name joins the service and a matter, which is a short
+//! word for what is wrong, as in `service:chat:data_lost`.
 
 mod losses;
 mod outages;
@@ -49,8 +52,9 @@ pub struct Readiness<'a> {
 }
 
 impl Vitals {
-    /// `decided` is `None` before a controller's first decision. A controller that cannot act does not follow the load,
-    /// so its target alone does not tell whether a replica is needed.
+    /// The vitals after the decision whose status is `decided`, which is `None` before a controller's first decision. A
+    /// controller that cannot act does not follow the load, so its target alone does not tell whether a replica is
+    /// needed.
     #[must_use]
     pub fn new(decided: Option<&Status>, serving: u32, min_replicas: u32, has_requests: bool) -> Self {
         let Some(decided) = decided else {
@@ -128,8 +132,9 @@ pub fn no_controller(service: &str, text: impl Into<String>, remedy: impl Into<S
     finding.with_severity(Severity::Critical).once_it_has_lasted()
 }
 
-/// Since when a service has not served whose controller has stopped. It had these findings at `written_at`, when it last
-/// wrote its status, and its gateway has stopped with it.
+/// The start of the outage of a service whose controller has stopped. `last_findings` are from the status that the
+/// controller wrote last, at `written_at`. The gateway stops with its controller, so the outage began then, unless
+/// those findings show an earlier start.
 #[must_use]
 pub fn unattended_since(service: &str, last_findings: &[Finding], written_at: Timestamp) -> Timestamp {
     let since = find(last_findings, service, NOTHING_SERVES).and_then(|finding| finding.since);

@@ -55,7 +55,7 @@ pub struct ChainView {
     pub ended: Vec<Ended>,
 }
 
-/// Who has the latest claim of the service's group.
+/// Which controller may order for the service. The chain takes orders only from the one that has claimed it last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Claim {
     /// This run of this controller.
@@ -89,7 +89,8 @@ pub struct Funds {
     pub balance: u128,
     /// What an order reserves: its highest price for the whole duration, with both fees.
     pub order_reserve: u128,
-    /// The free balance without which the market refuses an order: the larger of its minimum and the bracket.
+    /// The free balance without which the market refuses an order: the larger of the market's minimum and the bracket,
+    /// which is the balance that it asks for an order of this size.
     pub order_deposit: u128,
     /// Number of extensions or closes whose gas the signer can pay at the present price.
     pub transactions_left: u64,

@@ -15,7 +15,8 @@ use crate::fleet::{Condition, Flaw, Fleet, Member};
 use crate::observation::Health;
 use crate::settings::{Settings, Times};
 
-/// A lease that has less than this part of its duration left has missed two chances of an extension.
+/// A lease that has less than an eighth of its duration left has missed both chances of an extension, at a half and at
+/// a quarter.
 const LAPSING_PART: u32 = 8;
 
 /// The replicas that are on their way out.
@@ -132,7 +133,8 @@ fn is_finishing_requests(member: &Member, times: &Times) -> bool {
     has_requests && waited < times.drain.min(times.abandon)
 }
 
-/// Whether a replica that does not answer cannot be one that serves unseen.
+/// Whether a replica that does not answer surely serves nobody: it has no lease yet, or the controller's own link has
+/// worked for long enough to probe it.
 fn is_surely_idle(member: &Member, fleet: &Fleet) -> bool {
     member.lease().is_none() || fleet.connectivity.is_clear()
 }

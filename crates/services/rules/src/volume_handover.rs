@@ -65,14 +65,15 @@ pub enum Step {
     Record(Roles),
 }
 
-/// The snapshot of the primary with which a handover begins.
+/// Whether a handover begins with a last snapshot of the primary, whose lease the variants name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LastSnapshot {
     /// There was no primary yet.
     Needless,
-    /// The handover waits until it succeeds.
+    /// The handover waits until the snapshot has succeeded.
     Required(LeaseId),
-    /// The primary is abandoned or has ended, and its provider may still have the volumes.
+    /// The snapshot is tried, but the handover does not depend on it. The primary is abandoned or has ended, and its
+    /// provider may still have the volumes.
     Tried(LeaseId),
     /// The primary's provider is gone, or has lost the volumes.
     Impossible(LeaseId),
@@ -121,8 +122,9 @@ pub fn lease_with_data(
     }
 }
 
-/// Whether a lease's volumes may become the latest snapshot. Any provider can say that its lease has data, and would
-/// then replace the service's by its own. So the vault has to know the lease, unless it has nothing to lose.
+/// Whether a lease's volumes may become the latest snapshot. Any provider can claim that its lease has the data, and a
+/// snapshot would then replace the service's data by that provider's. So the vault's record or its latest snapshot has
+/// to name the lease, unless the vault has neither and so nothing to lose.
 #[must_use]
 pub fn is_known_to_vault(lease: LeaseId, recorded: Option<Roles>, saved: Option<LeaseId>) -> bool {
     let is_empty = recorded.is_none() && saved.is_none();
@@ -166,7 +168,8 @@ impl Roles {
             // The successor has an older snapshot, and the primary with the latest writes has returned. The successor
             // has had no request yet, so calling the handover off loses nothing.
             _ if self.is_lossy && is_primary_back => way_back,
-            // A primary is never closed, so one that has failed again must not keep its replacement waiting.
+            // A successor that was given up loses its role when it is closed. But one that is also the primary is never
+            // closed, so its role of successor is cleared here, and a replacement can get the data.
             _ if successor.is_given_up => way_back.filter(|_| self.successor == self.primary),
             Activity::Serving => Some(record_only(self.successor)),
             // The successor is recorded before it is allowed to start. If it still waits, the handover was interrupted

@@ -1,6 +1,9 @@
 //! Collects the findings of an observation, each with its subject. Nothing here does I/O.
 //!
 //! Leases, jobs, services, vaults and functions bring their own findings, which their `status` commands show too.
+//!
+//! A finding is something that needs the tenant's attention. Its subject is what has to be read to tell whether the
+//! finding still holds. A finding that is marked `once_it_has_lasted` is reported only after a grace period.
 
 mod funds;
 mod leases;
@@ -21,8 +24,8 @@ use crate::subject::Subject;
 /// Findings with their subjects.
 pub(crate) type Found = Vec<(Subject, Finding)>;
 
-/// All that needs attention now. `history` has recorded the observation. The end of a lease is a finding for at
-/// least `min_notice`.
+/// All that needs attention now. The caller must have recorded the observation in `history` before. A lease that
+/// nothing will extend is reported at least `min_notice` before its end.
 pub(crate) fn of(observation: &Observation, history: &History, min_notice: Duration) -> Found {
     let mut found = Vec::new();
     match &observation.market {

@@ -44,7 +44,8 @@ impl History {
         let mut news = Vec::new();
         for end in &market.ends {
             let is_new = self.known_ends.insert(end.id);
-            // A lease that ends after a long pause has stopped long ago.
+            // `stopped_at` is the end of the billed time, which for a paused lease is the start of the pause and may be
+            // long ago. So an end also counts as recent if the last look saw the lease live.
             let is_recent = end.stopped_at >= begins_at || self.live_leases.contains(&end.id);
             if is_new && is_recent && !end.is_replica {
                 let name = end.name.as_ref().or(self.names.get(&end.id)).cloned();

@@ -13,7 +13,8 @@ use crate::text::{date, foreign};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Message {
-    /// When the finding was found, in unix seconds. Together with `finding` it tells a message that arrives twice.
+    /// When the finding was found, in unix seconds. A message can arrive twice, and a receiver recognises the duplicate
+    /// by this time and `finding`.
     pub at: Timestamp,
     /// The watched account.
     pub account: Address,

@@ -45,7 +45,8 @@ pub(crate) enum Reading<T> {
 pub(crate) struct Market {
     /// The time of the newest block.
     pub(crate) now: Timestamp,
-    /// How far the chain of an advanced devnet is ahead of the engines, which date the crashes.
+    /// How far the chain's time is ahead of the clocks of the container engines, which date the crashes. It is zero
+    /// except on a devnet whose time was advanced.
     pub(crate) clock_offset: Duration,
     pub(crate) leases: Vec<LiveLease>,
     /// Leases that have ended other than by the tenant. Those that earlier looks have seen may be left out.
@@ -57,6 +58,7 @@ pub(crate) struct Market {
     /// The wallet of the spending key that the account is set up with, if it is no longer that key's signer.
     pub(crate) revoked_wallet: Option<WalletId>,
     pub(crate) gas_payers: Vec<GasPayer>,
+    /// The announcement of a market that succeeds this one, if there is one.
     pub(crate) succession: Option<Succession>,
     /// The contracts that governance wants to add, by the number of their announcement.
     pub(crate) announcements: Vec<(u64, StageAnnouncement)>,
@@ -149,7 +151,7 @@ pub(crate) struct Job {
     pub(crate) leases: Vec<u64>,
     /// Whether a process follows it, and extends its leases.
     pub(crate) has_process: bool,
-    /// The findings about the workload; `None` if its provider does not tell.
+    /// The job's findings; `None` if its state could not be refreshed, as when its provider does not answer.
     pub(crate) findings: Option<Vec<Finding>>,
 }
 

@@ -66,14 +66,16 @@ impl Reader {
         connect: &impl AsyncFn() -> Result<Client>,
         memory: &mut Memory,
     ) -> Observation {
-        // After a failure the client stays taken, since a WebSocket that has broken does not recover.
+        // The client is put back only after a successful read. After a failure the next look connects anew, since a
+        // WebSocket that has broken does not recover.
         let known_client = self.client.take();
         let reading = within_limit(async {
             let client = match known_client {
                 Some(client) => client,
                 None => connect().await?,
             };
-            // Its parts read the same keys, tokens and leases, for which a snapshot asks only once.
+            // A snapshot is a client that reads at one block. The parts of a look read the same keys, tokens and
+            // leases, and a snapshot asks the RPC for each only once.
             let snapshot = client.snapshot().await?;
             require_progress(&snapshot, memory).await?;
             let market = match read_market(&snapshot, &memory.history).await {
@@ -92,6 +94,8 @@ impl Reader {
                 return Observation::without_chain(failure.message, local_services);
             }
         };
+
+        // The other parts are read one by one, and the failure of one does not hide the others.
         let services = match within_limit(services::read(&snapshot, folder)).await {
             Err(failure) if may_have_outlived_snapshot(&failure) => {
                 within_limit(services::read(&client, folder)).await

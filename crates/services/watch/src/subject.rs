@@ -1,4 +1,5 @@
-//! The subject of a finding. While that cannot be read, the finding is neither resolved nor repeated.
+//! The subject of a finding: the thing that has to be read to tell whether the finding still holds. While its subject
+//! cannot be read, a finding is neither resolved nor repeated.
 
 use iono_client::B256;
 use serde::{Deserialize, Serialize};

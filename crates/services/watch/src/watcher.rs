@@ -52,7 +52,8 @@ pub fn state_file_in(
 }
 
 impl Settings {
-    /// How long before its end a lease is a finding at least, so that one look falls into the first half of that time.
+    /// The minimum time before a lease's end at which the watcher warns of that end. It is twice the longest pause
+    /// between two looks, so that the tenant gets the warning with about half of that time left, or more.
     fn min_notice(&self) -> Duration {
         2 * self.interval.unwrap_or(MAX_PAUSE).max(MAX_PAUSE)
     }
@@ -149,6 +150,7 @@ impl Watcher {
         let Memory { history, tracker, outbox, .. } = &mut self.memory;
         let is_ignored = |finding: &Finding| self.settings.ignored.iter().any(|name| finding.is_named(name));
 
+        // Events are reported once: the ends of leases, and outages that are already over.
         let ends = observation.market.as_ref().map(|market| history.record(market)).unwrap_or_default();
         let timing = self.settings.timing;
         let mut events: Vec<Finding> = ends.iter().map(findings::of_end).collect();
@@ -159,6 +161,8 @@ impl Watcher {
             }
         }
         events.retain(|event| !is_ignored(event));
+
+        // The other findings hold for a time. The tracker decides below which of them are news.
         let mut present = findings::of(observation, history, self.settings.min_notice());
         present.retain(|(_, finding)| !is_ignored(finding));
         tracker.forget(is_ignored);

@@ -1,6 +1,9 @@
 //! What a user of the VPN has in common with an exit: the terms of a pass, and the requests between them.
 //!
 //! `iono-vpn` is the user's side, and `provider/vpn` is the exit.
+//!
+//! An exit is a provider's server through which the user's traffic reaches the internet. A pass is the user's prepaid
+//! access to one exit, which is billed by the byte.
 
 mod advice;
 mod country;

@@ -1,4 +1,7 @@
 //! What a pass costs. The hash of its terms is the salt of its fund, so neither side can change them.
+//!
+//! A pass is a user's prepaid access to one exit, the provider's VPN server. Its money is in a fund on the chain, whose
+//! id depends on the salt. The exit is paid from that fund through a channel.
 
 use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{Address, B256, U256, keccak256};

@@ -1,5 +1,8 @@
 //! The JSON of requests to an exit and of its answers. Nothing that gets into a profile is free text, since a profile
 //! can make a client run commands.
+//!
+//! A pass is a user's prepaid access to an exit, the provider's VPN server. A profile is the configuration file of a
+//! device's VPN client. On a verified pass, the user pays by vouchers, which are signed bills for the traffic so far.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -13,7 +16,7 @@ use shadowsocks::crypto::CipherKind;
 use crate::country::Country;
 use crate::terms::DollarPrice;
 
-/// A verified pass signs after so many bytes.
+/// The user of a verified pass signs a new voucher after so many bytes.
 pub const VOUCHER_BYTES: u64 = 4 << 20;
 /// The bytes that an exit passes for a verified pass beyond its last voucher.
 pub const CREDIT_BYTES: u64 = 16 << 20;
@@ -21,7 +24,8 @@ pub const CREDIT_BYTES: u64 = 16 << 20;
 pub const MTU: u16 = 1_420;
 /// The address in the tunnels at which a device finds the state of its pass, by HTTP.
 pub const STATUS_PAGE: Ipv4Addr = Ipv4Addr::new(10, 213, 0, 1);
-/// The most addresses of RPCs that a pass at its limit may name.
+/// The most addresses of RPCs that a user may ask an exit to keep reachable. A pass that has used up its limit needs
+/// them to send its top-up through the tunnel.
 pub const MAX_RPC_ADDRESSES: usize = 32;
 
 /// An exit's offer with its country: the response to `GET /v1/exit`.

@@ -17,7 +17,8 @@ use crate::description::Description;
 use crate::folder::{Folder, STATE_FILE};
 use crate::stored;
 
-/// The content of the controller's state file. It has the secrets of both versions.
+/// The content of the controller's state file. It has the workload's secrets, both of the wanted version and of the
+/// version to go back to.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Saved {
     format: u32,
@@ -25,7 +26,8 @@ pub(super) struct Saved {
     signer: Address,
     pub(super) memory: Memory,
     pub(super) releases: Releases,
-    /// The number of the group's orders that were looked at. Those of them that still matter are in `replicas`.
+    /// How many of the orders that the spending key lists for this service were looked at. The orders among them that
+    /// still matter are in `replicas`.
     pub(super) orders_read: u64,
     pub(super) replicas: BTreeMap<LeaseId, Facts>,
     #[serde(default)]

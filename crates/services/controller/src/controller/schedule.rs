@@ -1,4 +1,8 @@
 //! Which jobs the controller starts when.
+//!
+//! A job is a slow step that runs beside the controller's loop. The claim is a value in the spending key's contract
+//! that says which controller may order the service's replicas. A replica's route is how its provider is reached, with
+//! the pin of the provider's certificate. A host is the lease in which a hosted controller itself runs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,8 +50,8 @@ const SILENT_ROUTE_PAUSE: Duration = Duration::from_secs(30);
 /// The pause between two quotes for an order. A quote reads all providers, and the market's fees seldom change.
 const QUOTE_PAUSE: Duration = Duration::from_hours(6);
 const GARBAGE_COLLECTION_PAUSE: Duration = Duration::from_hours(1);
-/// The pause between two attempts to prolong a host's renewal. The last time of a host's renewal is weeks ahead, so
-/// many attempts may fail.
+/// The pause between two attempts to postpone the time at which the host's lease stops renewing. That time is weeks
+/// ahead, so many attempts may fail without harm.
 const PROLONG_PAUSE: Duration = Duration::from_hours(6);
 /// A replica that is extended is expected to run this much longer, which decides whether a lower rate is worth its gas.
 const EXPECTED_LIFE: Duration = days(3);
@@ -198,6 +202,7 @@ impl Controller {
         }
     }
 
+    /// Starts the next task on the replicas' volumes, such as a snapshot, and ends a task that has lost its purpose.
     fn schedule_for_data(&mut self) {
         let Some(settings) = &self.description.snapshots else { return };
         if self.data.is_task_in_vain()
@@ -251,7 +256,8 @@ impl Controller {
     fn read_pause(&self) -> Duration {
         let is_any_ordered = self.replicas.iter().any(|(_, replica)| !replica.is_running());
         let is_any_silent = self.replicas.iter().any(|(_, replica)| !replica.is_serving());
-        // A further gateway has to learn of a new replica before the controller that orders closes the old one.
+        // A controller without the claim still runs a gateway. It reads often, since it has to learn of a new replica
+        // before the controller with the claim closes the old one.
         let is_ours = self.claim.standing() == ClaimStatus::Ours;
         if !self.is_view_current() {
             Duration::ZERO
@@ -298,7 +304,7 @@ impl Controller {
             self.jobs.start(Job::AskMarket, ask);
         }
 
-        // Only a hosted controller leaves a reserve.
+        // The reserve is money that the replicas leave for the host's lease, so only a hosted controller has one.
         let is_hosted = !self.description.terms.reserve.is_zero();
         if is_hosted
             && self.claim.standing() == ClaimStatus::Ours

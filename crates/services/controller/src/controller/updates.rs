@@ -52,6 +52,8 @@ impl Controller {
         lease.takes_fallback = self.takes(id, &fallback.workload);
     }
 
+    /// Whether a replica's lease can get this workload in place: it has the service's data, its volumes stay the same,
+    /// and the update has not failed too often.
     fn takes(&self, id: LeaseId, workload: &Workload) -> bool {
         let Some(replica) = self.replicas.get(id) else { return false };
         let has_data = self.data.primary().is_none_or(|primary| primary == id);
@@ -67,7 +69,7 @@ impl Controller {
     pub(super) fn stage_update(&mut self, connection: &Arc<Connection>, id: LeaseId, version: Version) {
         let Some(replica) = self.replicas.get(id) else { return };
         let (Some(running), Some(rate)) = (replica.agreed_manifest(), replica.rate()) else { return };
-        // The way back waits for no snapshot, since the failed version may never serve for one.
+        // A rollback does not wait for a snapshot, since the failed version may never serve well enough for one.
         let is_ready = if self.releases.is_way_back(version) {
             !self.data.is_handing_over()
         } else {
@@ -94,7 +96,7 @@ impl Controller {
     }
 
     pub(super) fn take_staged_update(&mut self, id: LeaseId, version: Version, staged: Result<()>) {
-        // The silence of the chain says nothing about the lease.
+        // A failure of the RPC or a timeout says nothing about the lease, so it does not count as a refusal.
         if staged.as_ref().is_err_and(|error| !matches!(error.kind, ErrorKind::Rpc | ErrorKind::Timeout)) {
             self.refusals.0.push((id, version));
         }

@@ -1,4 +1,7 @@
 //! One read of all that the chain says of a service. It takes the same few requests for a service of any age and size.
+//!
+//! The service's spending key lists the orders of its replicas in a group. The signer is the account with which the
+//! controller uses that key.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -40,6 +43,7 @@ pub(super) struct View {
     /// The time of the newest block.
     block_time: Timestamp,
     read_at: Instant,
+    /// The group's claim, which says which controller may order the replicas.
     pub(super) claim: B256,
     pub(super) key: KeyState,
     pub(super) token: Token,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct WorkloadFailure {
+    /// The version that has failed, and the description's counter of the owner's attempts at that time.
     attempt: Option<(Version, u64)>,
     /// Why the latest failed replica did not serve.
     pub(super) reason: Option<String>,

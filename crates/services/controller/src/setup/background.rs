@@ -61,8 +61,8 @@ pub async fn hand_over(folder: &Folder) -> Result<()> {
     [DESCRIPTION_FILE, SIGNER_FILE, STATE_FILE].into_iter().try_for_each(|name| folder.remove_file(name))
 }
 
-/// Whether the controller has to be restarted. A running controller keeps its secret and its sockets, and never claims
-/// its service again.
+/// Whether the controller has to be restarted. A running controller cannot change its secret or its sockets. Nor does
+/// it take the service back once another controller has claimed it, or once it has ended.
 async fn needs_restart(folder: &Folder, description: &Description, secret: &SignerSecret) -> Result<bool> {
     let Some(previous) = folder.read_description()? else { return Ok(true) };
     let Some(status) = folder.status().await? else { return Ok(true) };

@@ -88,6 +88,8 @@ impl Differences {
         let (old, mut new) = (&before.manifest.placement, after.manifest.placement.clone());
         self.value("--region", old.region, new.region);
         self.value("--verified", old.verified, new.verified);
+        // The region and `verified` have their own lines above. They are reset in the copy, so that the last line
+        // appears only if another condition differs.
         new.strict_region = if old.region == new.region { new.strict_region } else { old.strict_region };
         (new.region, new.verified) = (old.region, old.verified);
         self.hidden("the conditions for providers", old, &new);

@@ -56,12 +56,15 @@ impl Draft {
         if let Some(previous) = previous {
             require_same_service(previous, request, wallet, folder)?;
         }
+
+        // The gateway's settings. The ports of a controller that already runs do not have to be free.
         let held = previous.filter(|_| folder.has_controller()).map(|previous| &previous.listener);
         let mut listener = listener::merge(&request.listener, previous.map(|previous| &previous.listener))?;
         listener::take_addresses(&mut listener, &request.listener, held)?;
         let gateway = listener.gateway_config(&folder.certificates());
         gateway.validate().map_err(|error| Error::new(ErrorKind::Usage, error))?;
 
+        // What each replica runs, and whether visitors need an API key.
         let snapshots = snapshots::merge(request, previous)?;
         let mut priced_file = None;
         let mut needs_api_key = request.listener.needs_api_key;
@@ -86,6 +89,8 @@ impl Draft {
         if needs_api_key && listener.api_keys.is_none() {
             api_key = Some(listener.add_api_key(FIRST_KEY_LABEL)?);
         }
+
+        // How many replicas run, and the timeouts.
         let mut replicas =
             replicas(&request.replicas, previous.map(|previous| previous.replicas), workload.ready_within())?;
         if snapshots.is_some() && previous.is_none() && request.replicas.abandon.is_none() {
@@ -97,6 +102,8 @@ impl Draft {
             replicas.min = found_replicas.min(MAX_REPLICAS);
             replicas.max = replicas.min;
         }
+
+        // The highest price, which completes the description.
         let terms = terms(request, payer, &workload, priced_file.as_ref(), &replicas.times, previous).await?;
         let description = Description {
             format: stored::FORMAT,
@@ -113,6 +120,8 @@ impl Draft {
         };
         snapshots::check(&description, previous)?;
 
+        // What an order reserves, and whether the market can run the service. Providers are asked only after a change
+        // of the workload, the price, the replicas or the daily limit.
         let price = order_price(payer.token.id, terms.max_rate, &replicas.times);
         let order = market::quote(&payer.client, &description.workload.manifest.manifest(), price).await?;
         let is_known_to_market = previous.is_some_and(|previous| {
@@ -212,7 +221,8 @@ fn replicas(
         times: Times::default(),
     };
     let before = previous.unwrap_or(first);
-    // Only the owner's option may give a replica less time than its manifest does.
+    // Without --start-timeout, a replica gets at least the time that its manifest allows for becoming ready. An earlier
+    // timeout below the default was the owner's choice, and is kept.
     let usual_start = match previous {
         Some(previous) if previous.times.start < first.times.start => previous.times.start,
         _ => before.times.start.max(ready_within),

@@ -23,7 +23,8 @@ const REMEDY: &str = "raise --daily-limit, or lower --max-rate or --duration";
 pub struct HostNeeds {
     /// The highest rate of the host's lease.
     pub max_rate: Rate,
-    /// The part of the daily limit that it needs until its own price is known, also when it replaces a lost host.
+    /// The part of the daily limit that a new host needs until its price is known. A host that replaces a lost one
+    /// needs as much.
     pub reserve_when_new: U256,
     /// The transactions that its controller should be able to pay for, with nobody beside it to add money.
     pub unattended_gas: Option<GasUse>,
@@ -31,9 +32,11 @@ pub struct HostNeeds {
     pub is_new: bool,
 }
 
-/// Refuses a limit that pays for no order, and returns a warning if it may not pay for a replacement. A limit that the
-/// owner names now is refused if it never does. One that the service has already must not keep its controller from
-/// starting.
+/// Refuses a daily limit that does not cover one order, and returns a warning if it may not cover a replacement.
+///
+/// A limit that the owner names in this command (`is_named_now`) is also refused if it cannot cover a replacement even
+/// at the service's start. A limit that the service already has gets only the warning then, since it must not keep the
+/// controller from starting.
 pub(super) fn check(
     token: &Token,
     draft: &Draft,

@@ -76,14 +76,14 @@ fn first_listener() -> ListenerSettings {
     }
 }
 
-/// The address that an option names. Port 0 stands for any port, which the earlier one is too.
+/// The address that an option names. Port 0 asks for any port, so an earlier address with the same IP is kept.
 fn replace_address(option: Option<SocketAddr>, before: Option<SocketAddr>) -> Option<SocketAddr> {
     let asked = option?;
     Some(before.filter(|before| asked.port() == 0 && asked.ip() == before.ip()).unwrap_or(asked))
 }
 
-/// Chooses the ports that are left open, and refuses addresses at which the gateway could not listen. `held` has those
-/// that the service's running controller has.
+/// Replaces each port 0 by a free port, and refuses addresses at which the gateway could not listen. `held` has the
+/// settings of the service's running controller, whose ports are in use and so are not checked.
 pub(super) fn take_addresses(
     listener: &mut ListenerSettings,
     options: &ListenerOptions,
@@ -92,7 +92,7 @@ pub(super) fn take_addresses(
     let held_ports: Vec<u16> =
         held.cloned().iter_mut().flat_map(|held| addresses(held)).map(|address| address.port()).collect();
 
-    // They stay open until the end, so that two of the addresses cannot be the same.
+    // The sockets stay open until all are bound, so that two of the addresses cannot be the same.
     let mut sockets = Vec::new();
     for address in addresses(listener) {
         let is_checked = options.starts_here && !held_ports.contains(&address.port());

@@ -28,7 +28,8 @@ pub(super) async fn rate_of_file(payer: &Payer, file: &Manifest, lease_secs: u32
 /// The highest price for a manifest that states none, in the payer's token.
 pub(super) async fn rate_by_size(payer: &Payer, manifest: &Manifest, lease_secs: u32) -> Result<Rate> {
     let mut deployment = manifest.parse()?;
-    // That price spreads the gas over the ordered time.
+    // A price by size spreads the provider's gas over the ordered time. Naming half of that time doubles the allowance
+    // for gas.
     deployment.limit_price_by_size(Some(lease_secs / GAS_ALLOWANCE_MULTIPLE));
     let tokens = payer.client.tokens_at_feed_prices().await?;
     let token = tokens.by_id(payer.token.id)?;

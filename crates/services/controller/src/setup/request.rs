@@ -140,9 +140,10 @@ pub struct MoneyOptions {
 /// What a controller's signer gets for gas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GasChoice {
-    /// The gas of about 25 leases, and for a host that of a month, in what the owner pays gas with.
+    /// The gas of about 25 leases, or that of a month for a hosted controller. It is in the currency in which the owner
+    /// pays for gas.
     Usual,
-    /// The gas of about 25 leases also for a host, whose provider can take it.
+    /// The gas of about 25 leases, even for a hosted controller, since the provider that runs it can take that money.
     Modest,
     /// An amount of ether that the owner has named, in whole ether.
     Ether(String),

@@ -52,7 +52,8 @@ impl Losses {
         self.after_handover(pending).settled(after, now)
     }
 
-    /// Makes a loss final once no successor waits. A record of 0.4.0 needs this when it is read.
+    /// Makes a pending loss final once no successor waits. It is also called on a record that was just read, since one
+    /// that release 0.4.0 has written can have a pending loss without a successor.
     #[must_use]
     pub fn settled(mut self, roles: Roles, now: Timestamp) -> Self {
         if let Some(text) = self.pending.take_if(|_| roles.successor.is_none()) {
@@ -65,7 +66,8 @@ impl Losses {
         self
     }
 
-    /// The finding about the losses after `acknowledged`. Its start is the time that acknowledges them all.
+    /// The finding about the losses after `acknowledged`. Its start is the time of the latest loss, so that
+    /// acknowledging that time covers them all.
     #[must_use]
     pub fn finding(&self, service: &str, acknowledged: Option<Timestamp>) -> Option<Finding> {
         let newest_first: Vec<&Loss> =

@@ -32,7 +32,8 @@ pub struct Outage {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Outages {
-    /// When all was well last. The gateway stops with its controller, so an outage at a start has begun then.
+    /// The last time at which the service served, or needed no replica. The gateway stops with its controller, so an
+    /// outage that a restarted controller finds has begun at this time.
     well_at: Option<Timestamp>,
     has_served: bool,
     present: Option<Present>,

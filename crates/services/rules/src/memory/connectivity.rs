@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use crate::observation::{Health, Replica};
 
-/// The probes of all replicas are in this long after a start, or after the link has returned. A probe that was sent
-/// into the cut link first has to time out.
+/// Within this time after a start, or after the link has returned, every replica has been probed. It is this long
+/// because a probe that was sent into the cut link first has to time out.
 const PROBED_AFTER: Duration = Duration::from_secs(20);
 
 /// Whether the controller reaches anybody, and for how long that has been so.

@@ -122,13 +122,13 @@ impl Pace {
         self.obstacle.take_if(|obstacle| *obstacle != State::StartsFail);
     }
 
-    /// Notes that an established replica is lost. The loss of an established replica is worth one order at once,
-    /// whatever became of earlier ones.
+    /// Notes that an established replica is lost. That is worth one order at once, whatever became of earlier orders.
     pub(crate) fn note_loss(&mut self) {
         self.pause = Duration::ZERO;
     }
 
-    /// A lease that was ordered while the controller was partitioned has not ended the partition.
+    /// Notes that a lease which was ordered during a partition runs, and that the partition goes on. The lease is
+    /// empty, since the controller cannot send its manifest, so the next such order has to wait.
     pub(crate) fn note_empty_lease(&mut self) {
         self.partition_pause = PARTITION_PAUSE;
     }

@@ -78,7 +78,7 @@ fn low_key(key: &Key, daily_rent: U256, now: Timestamp) -> Option<Finding> {
     };
     let text = format!("it has {} free, {consequence}", key.token.show(key.free));
     let remedy = format!("`iono spending-key deposit {} AMOUNT` adds money", key.name);
-    // An open order reserves money for a moment.
+    // An open order reserves money for a moment, so a low balance is reported only once it has lasted.
     let finding = about_key(key).finding(Kind::Funds, "funds", text, remedy).once_it_has_lasted();
     if !runs_out {
         return Some(finding);
@@ -149,7 +149,7 @@ fn low_gas(payer: &GasPayer) -> Option<Finding> {
     let text = format!("it has {}, which pays the gas of fewer than {LOW_GAS_LEASES} leases", payer.money);
     let finding =
         About::new(format!("ether:{:#x}", payer.address), title).finding(Kind::Ether, "", text, remedy);
-    // The price of gas has short peaks.
+    // The price of gas has short peaks, so the finding is reported only once it has lasted.
     Some(finding.once_it_has_lasted().critical_if(payer.leases_left == 0))
 }
 

@@ -19,7 +19,8 @@ pub(super) fn of(market: &Market, jobs: &[Job], history: &History, min_notice: D
         health.crashing_since =
             history.crashing_since(LeaseId(health.id), market.now).map(Timestamp::as_secs);
         let is_followed = jobs.iter().any(|job| job.has_process && job.leases.contains(&health.id));
-        // The last quarter of a short lease could fall between two looks.
+        // A lease usually counts as ending soon in the last quarter of its time. For a short lease, that quarter could
+        // fall between two looks, so the warning comes at least `min_notice` before the end.
         health.ends_soon |= !lease.will_renew && !is_followed && health.seconds_left < min_notice.as_secs();
         health
     };

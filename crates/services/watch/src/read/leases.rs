@@ -93,6 +93,7 @@ fn phase(words: &LeaseWords, now: Timestamp) -> Phase {
     match (words.lease_state(), words.close_reason()) {
         (Some(LeaseState::Active), _) if now >= end => Phase::Ended(CloseReason::Expired, end),
         (Some(LeaseState::Active | LeaseState::Paused), _) => Phase::Live,
+        // For a pending lease, `end` is the deadline of the provider's confirmation.
         (Some(LeaseState::Pending), _) if now > end => Phase::Ended(CloseReason::NotConfirmed, end),
         (Some(LeaseState::Closed), Some(reason)) if reason != CloseReason::TenantClosed => {
             let stopped_at = if words.stopped_at == 0 { end } else { Timestamp::from_secs(words.stopped_at) };

@@ -31,7 +31,8 @@ pub(super) async fn read(client: &Client, account: &Account) -> Result<Vec<Vault
         if !is_closed {
             checks.push(checked(&access, fund, name));
         } else if alarm.is_some() {
-            // A closed vault has no indexer, by its owner's wish. It counts only until its holders have deleted it.
+            // A closed vault has no indexer, by its owner's wish, so it is not checked. Only its alarm is reported,
+            // until its holders have deleted it.
             let mut health = VaultHealth::new(fund, name.as_deref());
             health.alarm = alarm;
             closed.push(Vault { fund, is_readable: true, findings: health.findings(unix_now()) });
