@@ -113,7 +113,8 @@ impl Limit {
         self.reduce(subject, |taken| taken.min(amount));
     }
 
-    /// Keeps what is taken for a subject as spent, so that its name can stand for a new one.
+    /// Counts all that is taken for a subject as spent for good. A later job, lease or service with the same name or
+    /// number then cannot get that money back.
     pub(crate) fn forget(&self, subject: &Subject) {
         self.ledger.lock().taken.remove(subject);
     }
@@ -152,7 +153,7 @@ impl Reservation<'_> {
         *self.limit.ledger.lock().taken.entry(subject).or_default() += std::mem::take(&mut self.amount);
     }
 
-    /// Keeps the money taken for good, since nobody knows what has become of it.
+    /// Counts the money as spent for good. This is for a payment whose outcome is unknown, as after a timeout.
     pub(crate) fn keep(mut self) {
         self.amount = U256::ZERO;
     }

@@ -56,12 +56,15 @@ impl ManifestInput {
             if !is_inside(Path::new(name)) {
                 return refuse(format!("`{name}` cannot be the name of an attached file"));
             }
+            // Four characters of Base64 hold three bytes, of which the last two may be padding.
             if content.len() / 4 * 3 > MAX_TEXT_BYTES + 2 {
                 return refuse(format!(
                     "`{name}` is larger than the {MAX_TEXT_BYTES} bytes that are allowed"
                 ));
             }
         }
+
+        // Refuse secret files outside of the manifest's folder. The closure only sees their paths, and reads nothing.
         let Ok(deployment) = iono_manifest::parse(&self.text) else { return Ok(()) };
         let mut outside = None;
         let _ = iono_manifest::resolve(&deployment, |file| {

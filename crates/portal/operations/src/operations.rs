@@ -69,8 +69,8 @@ impl fmt::Display for Payer {
 
 /// The operations of one key within one limit.
 ///
-/// One that pays has to run to its end, or the limit would be wrong: start it with [`Operations::run_to_end`] if its
-/// caller can go away. [`Operations::end`] closes what has to end with the server.
+/// An operation that pays has to run to its end, or the limit would be wrong. Start it with
+/// [`Operations::run_to_end`] if its caller can go away. [`Operations::end`] closes what has to end with the server.
 pub struct Operations {
     pub(crate) client: Client,
     pub(crate) token: Token,
@@ -175,7 +175,8 @@ impl Operations {
         &self,
         operation: impl Future<Output = T> + Send + 'static,
     ) -> Result<T> {
-        // `end` cancels first and waits afterwards, so it either waits for this token or has cancelled before.
+        // `end` cancels `stop` and then waits for `tasks`. The token is taken before the check, so either the check
+        // sees the cancellation, or `end` waits for this operation.
         let _waited_for = self.tasks.token();
         if self.stop.is_cancelled() {
             return Err(server_ends());
@@ -184,7 +185,9 @@ impl Operations {
         self.tasks.spawn(operation).await.or_fail(ErrorKind::Failed, "the request broke off")
     }
 
-    /// Keeps links out of the way of resolved paths, until the result is dropped. Only a shared folder needs that.
+    /// Marks resolved paths as in use until the result is dropped. No other job or copy may then write into a folder
+    /// above them, where it could put a symbolic link that leads out of the shared folder. Returns `None` unless access
+    /// is limited to such a folder.
     pub(crate) fn claim(&self, mut paths: Paths) -> Result<Option<Claim>> {
         if !matches!(self.local_access, LocalAccess::Folder { .. }) {
             return Ok(None);

@@ -1,4 +1,5 @@
-//! Services. One can spend only what its spending key holds, so that balance is what counts against the limit.
+//! The requests about services. A service can spend only what its spending key holds, so that balance is what counts
+//! against the server's spending limit.
 
 mod request;
 mod tenant;
@@ -237,8 +238,9 @@ impl Operations {
         Ok(ApiKeys::of(&changed.description))
     }
 
-    /// Takes a service's deposit from the limit, and the balance that it had if that is not counted yet. The money of a
-    /// vault never comes back.
+    /// Takes a service's new deposit from the limit. If the limit does not count the service yet, it also takes the
+    /// balance that the spending key has already.
+    /// The deposit for the service's vault is taken too, and never goes back to the limit.
     fn commit(&self, name: &str, commitment: &Commitment<'_>, vault_deposit: U256) -> Result<()> {
         let subject = Subject::Service(name.to_owned());
         let is_counted = self.limit.taken(&subject).is_some();

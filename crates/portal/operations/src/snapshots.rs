@@ -98,7 +98,7 @@ impl Operations {
         let taking = async { Ok(iono_snapshots::take(&series, &lease, &method, &drop).await?) };
         let taken = self.unless_stopped(taking).await;
         if taken.is_ok() {
-            // The snapshot is stored, and the next one tries this again.
+            // The snapshot is stored, so a failed garbage collection is no error. The next snapshot tries it again.
             drop(vault.tidy().await);
         }
         vault.close().await;

@@ -1,4 +1,5 @@
-//! The key's vaults. Their data is beyond a shared folder, and their funds pay beside the limit.
+//! The key's vaults. Requests need a permission of their own to use them, since a vault's data is outside of the shared
+//! folder, and its fund pays for storage without counting against the spending limit.
 
 use std::sync::Arc;
 

@@ -35,7 +35,8 @@ struct Session {
 /// Serves the page at `address` together with `api`, whose paths begin with `/api/` and need a session.
 pub fn router(address: SocketAddr, sessions: Arc<Sessions>, api: Router) -> Router {
     let guard = Arc::new(guard::Guard::new(address, Arc::clone(&sessions)));
-    // A login needs no session, so it has records of its own: strangers cannot push out those of payments.
+    // `once` answers a repeated request from the record of its first attempt, and keeps a limited number of records.
+    // Anybody can try a login, so logins have records of their own and cannot push out those of payments.
     let once =
         || middleware::from_fn_with_state(Arc::new(repeats::Records::default()), repeats::carry_out_once);
     Router::new()

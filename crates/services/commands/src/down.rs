@@ -1,4 +1,7 @@
 //! Ends a service, after a last snapshot of its data.
+//!
+//! The primary is the one replica that has the data. A move takes a service to the next market, and starts its new
+//! replicas from a staging folder. Ending a service also cleans up after an unfinished move.
 
 use iono_client::Result;
 use iono_controller::{Ended, Folder, Relocation, ServiceKey};
@@ -35,18 +38,21 @@ pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>)
     };
     let ended = Box::pin(service.end(tenant.signer().await?, &folder, save_data)).await?;
     if let Some(primary) = saved {
-        // Its provider would keep the volumes for a day. Those of a former primary stay, since they may have lost writes.
+        // All data is in the vault, so the primary's volumes are deleted, which its provider would keep for a day.
+        // Those of a former primary stay, since they may hold writes that no snapshot has.
         tenant.client().await?.lease(primary.lease).delete_volumes().await;
         if let Err(failure) = primary.retire().await {
             tenant.warn(&format!("all data is saved, but the next start will report a loss: {failure}"));
         }
     }
     remove_staging(&folder, service).await?;
-    // The folder outlasts the end only if it is that of another service.
+
+    // A description that is still in the folder belongs to another service of this name, as in another market.
     let other = folder.read_description().ok().flatten();
     let book = &tenant.client().await?.chain().book;
     match other.and_then(|other| other.network.refusal_in(book, &service.name)) {
-        // The tenant means the one that has moved, and must not take it for ended.
+        // Nothing was live in this market, so the tenant means the service in the other one, and must not believe that
+        // it has ended.
         Some(refusal) if !was_live => return Err(refusal),
         Some(refusal) => tenant.warn(&refusal.message),
         None => {}
@@ -54,7 +60,8 @@ pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>)
     Ok(ended)
 }
 
-/// Ends a move whose replicas in the next market were those of this service.
+/// Removes the files of an unfinished move, if the service that has just ended is the one that the move has started in
+/// the next market.
 async fn remove_staging(folder: &Folder, service: &ServiceKey) -> Result<()> {
     let relocation = Relocation::of(folder);
     let staging = relocation.staging(&service.name)?;

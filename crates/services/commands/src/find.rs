@@ -1,4 +1,7 @@
 //! Finds a service and its controller, reads its status, and changes its description.
+//!
+//! The description is what the owner wants the service to be. The controller that follows it runs on this machine, or
+//! is hosted: it runs in a lease, its host.
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::{Control, Description, Folder, Relocation, ServiceKey, Status, health, until_followed};
@@ -56,6 +59,7 @@ pub async fn status(tenant: &dyn Tenant, service: Named<'_>) -> Result<Status> {
         tenant.warn(&format!("both markets may bill {name} until `iono service move {name}` has finished"));
     }
     match local_status(&folder, service).await? {
+        // The local controller is superseded or its key is revoked, so a hosted one may have taken over.
         Some(local) if local.state.may_be_replaced() => match service.host(tenant).await? {
             Some(host) => host.report().await,
             None => Ok(local),

@@ -1,4 +1,8 @@
 //! Moves a service to the market that succeeds its own. The former replicas serve until the new ones do.
+//!
+//! A second controller, in a staging folder, starts the replicas in the next market. A request in the service's folder
+//! then asks the service's own controller to adopt them. That controller removes the request once the former replicas
+//! have finished their requests, and this command then ends the service in the former market.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -21,7 +25,8 @@ use serde::Serialize;
 use crate::tenant::Tenant;
 use crate::up::{UpOptions, up};
 
-/// A controller looks at its folder twice a second. One that has not taken a request by then does not know such requests.
+/// How long the controller gets to adopt the new replicas. It looks at its folder twice a second, so one that has not
+/// done so by then cannot move.
 const ADOPTION_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -62,7 +67,8 @@ pub async fn move_to_successor(
     let former_client = connect(former.network.clone()).await?;
     let former_service = ServiceKey::require(&former_client, name, Some(former.wallet)).await?;
 
-    // Once the replicas are offered to the service's controller, a second one must not claim them again.
+    // A repeated command skips this once the request is written: the second controller must not claim the new replicas
+    // back from the service's own.
     if !is_adopted && !relocation.is_requested() {
         require_movable(&former, &former_service, tenant).await?;
         let successor = former_client.chain().open_succession().await?;

@@ -7,6 +7,7 @@ use iono_storage::{Access, InitOptions};
 
 use crate::tenant::Tenant;
 
+/// Creates the vault for the service's snapshots unless it exists, and adds its credential to the description.
 pub(crate) async fn provide(
     tenant: &dyn Tenant,
     options: &InitOptions,
@@ -104,6 +105,7 @@ pub(crate) async fn save(
     })
 }
 
+/// The one replica that has the service's data, if there is one.
 async fn primary(tenant: &dyn Tenant, service: &ServiceKey) -> Result<Option<Primary>> {
     Box::pin(vault::primary(service, &tenant.vault_access(vault::name(&service.name)).await?)).await
 }

@@ -15,9 +15,10 @@ use crate::workload::version_name;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A controller in a lease may take this long to start, or to be reached again.
 const MAX_SILENCE: Duration = Duration::from_mins(2);
-/// While a controller follows another description than a command's, the command reads this often which one it was given.
+/// While the controller reports another description than the awaited one, a command checks this often whether a later
+/// command has replaced that description.
 const OVERTAKING_CHECK_PAUSE: Duration = Duration::from_secs(2);
-/// The time for a replica's order and for the requests of the one that it replaces.
+/// The time allowed for a replica's order, and for the replica that it replaces to finish its requests.
 const ORDER_TIME: Duration = Duration::from_mins(5);
 
 /// The handle by which commands reach a controller, wherever it runs.
@@ -98,8 +99,8 @@ pub async fn until_followed(control: &dyn Control, description: &Description) ->
         .hint(format!("`iono service status {name}` may say why")))
 }
 
-/// The description that a command waits for. A later command starts from it, and the controller may never report the
-/// earlier one, so the later one takes its place.
+/// The description that a command waits for. If a later command has changed it, the controller may never report the
+/// earlier one. The later description builds on the earlier, so the wait goes on for the later one.
 struct Awaited {
     revision: String,
     version: Version,
@@ -145,10 +146,11 @@ fn outcome(status: &Status, version: &str) -> Option<Result<()>> {
     let State::Known(state) = status.state else { return None };
     let is_going_back = status.replicas.iter().any(|replica| replica.state == ReplicaState::Updating.name());
     let kind = match state {
-        // The command says that the earlier version runs only once it does.
+        // The error says that the earlier version runs again, so it waits until the replicas have gone back to it.
         RuleState::RolledBack if is_going_back => return None,
         RuleState::VersionFailed | RuleState::RolledBack => ErrorKind::Workload,
-        // Going back is itself a replacement, which is the more important state meanwhile.
+        // While a rollback replaces replicas, the status names that replacement as its state, and the rollback only in
+        // `also`.
         _ if status.also.contains(&RuleState::RolledBack) => ErrorKind::Workload,
         RuleState::HandoverFails => ErrorKind::Failed,
         RuleState::LimitReached | RuleState::NoFunds | RuleState::OutOfEther => ErrorKind::Funds,

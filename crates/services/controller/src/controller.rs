@@ -1,5 +1,9 @@
 //! The controller's loop. It owns all state, and starts each slow step as a job whose outcome it takes in later. So no
 //! chain, provider or disk can hold up a decision or the gateway.
+//!
+//! The description is what the owner wants, and a view is one read of the chain. The rules (`iono-service-rules`)
+//! decide from both. Only the controller whose claim, a random id, is the latest in the spending key's contract may
+//! order. In a service with volumes, the primary is the one replica that has the data.
 
 mod claim;
 mod connection;
@@ -209,7 +213,8 @@ impl Controller {
                 self.explain_late_version(&decision);
             }
             if let Some(primary) = self.data.primary() {
-                // The rules never extend a replica that they believe closed, so one that returns would run out.
+                // The rules may have decided to close the primary, which was held back. They never extend a replica
+                // that they believe closed, so its lease would run out.
                 self.memory.call_off_close(primary);
             }
             self.releases.note_trial(decision.status.trial);
@@ -238,7 +243,9 @@ impl Controller {
         if self.description.snapshots.is_none() {
             return self.decision.as_ref().map(|decision| decision.draining.clone()).unwrap_or_default();
         }
-        // Only the controller that moves the data knows which replica has it.
+        // With volumes, at most the primary gets requests, and none while an update replaces its containers (`held`). A
+        // controller that has lost its claim sends none, since only the one that moves the data knows which replica has
+        // it.
         let open = self.data.open_replica().filter(|_| self.claim.standing() != ClaimStatus::Other);
         let open = open.filter(|id| !self.decision.iter().any(|decision| decision.held.contains(id)));
         self.replicas.iter().map(|(id, _)| id).filter(|id| Some(*id) != open).collect()

@@ -142,7 +142,8 @@ impl ServiceRequest {
         approve: &'a (dyn Fn(&Commitment<'_>) -> Result<()> + Sync),
     ) -> Result<UpOptions<'a>> {
         if self.hosted {
-            // A host gets money for gas, which the limit does not count, and its provider can take it.
+            // A hosted controller runs in a lease. It gets money for gas, which the limit does not count, and which the
+            // lease's provider can take.
             operations.local_access.require_everything("hosted")?;
         }
         let indexer = self.snapshots.as_ref().and_then(|snapshots| snapshots.vault_indexer.as_deref());
@@ -164,7 +165,8 @@ impl ServiceRequest {
     /// Takes the manifest out of the request.
     pub(super) fn setup(&mut self, operations: &Operations, name: &str) -> Result<Request> {
         let book = operations.client.chain().book.clone();
-        // The provider of a host can take its money for gas, of which the usual sum may be a quarter of the tenant's.
+        // The provider of a hosted controller can take the controller's money for gas. The usual sum may be a quarter
+        // of what the tenant has for gas, so a server with restricted access gives a modest one.
         let gas = if operations.local_access.is_everything() { GasChoice::Usual } else { GasChoice::Modest };
         Ok(Request {
             name: name.to_owned(),

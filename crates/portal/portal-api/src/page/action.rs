@@ -24,7 +24,7 @@ const DEPLOY_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// What a faucet gives, in whole tokens.
 pub(super) const FAUCET_TOKENS: &str = "100";
 
-/// What a job does.
+/// What the page has asked for. Each action runs as a [`Job`] of the portal, which is no job of `iono run`.
 pub(super) enum Action {
     Tenant(TenantAction),
     Network(NetworkAction),
@@ -101,7 +101,7 @@ pub(super) enum TenantAction {
     },
     #[cfg(feature = "functions")]
     FillBudget(super::functions::FillBudget),
-    /// Gives the budgets for a function their notice, or withdraws them after it.
+    /// Starts the notice period of the account's budgets for a function, or withdraws them once that period is over.
     #[cfg(feature = "functions")]
     WithdrawBudgets {
         function: alloy::primitives::B256,

@@ -30,7 +30,8 @@ use crate::handler_error::Answered;
 
 /// Earnings and gas are those of so many days in UTC, today included.
 const DAYS: u32 = 30;
-/// A hot key is low on gas with less than this part of a signer's allowance, which pays for two or three leases.
+/// A hot key is low on gas with less than a tenth of `Client::gas_allowance`, the ether that a signer gets. A tenth
+/// pays for two or three leases.
 const LOW_GAS_SHARE: u64 = 10;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
@@ -127,11 +128,12 @@ async fn business(Reader(client): Reader, Path(id): Path<u32>) -> Answered<Busin
     let first_block = chain.book.start_block.max(first_block);
     let leases = leases_of(chain, id, first_block).await?;
     let since = (now / DAY + 1).saturating_sub(DAYS.into()) * DAY;
-    // The page shows these two side by side, and a settlement adds to both.
+    // Both amounts are read at one block: the page shows them side by side, and a settlement adds to both.
     let snapshot = chain.snapshot().await?;
     let to_cash_out = iono_operators::providers::holdings(&snapshot, id).await?.to_cash_out;
     let earned = earnings(&snapshot, id, first_block, since, &leases).await?;
 
+    // The provider's costs, and what is wrong with it.
     let gas = provider_gas::paid_since(chain, &provider, first_block, since).await?;
     let listed = listing(chain, &provider).await?;
     let checks = challenges::of_provider(chain, id).await?;

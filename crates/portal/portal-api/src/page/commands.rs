@@ -1,4 +1,7 @@
 //! The requests with which the page starts actions, follows them, and answers for the browser's wallet.
+//!
+//! A job here is one running action, not a job of `iono run`. When it needs a signature it shows a prompt. The page
+//! takes the prompt, passes it to the wallet, and posts the wallet's answer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,7 +56,7 @@ fn start_with_key(portal: &Portal, key: &LimitedKey, request: &Value) -> Result<
     let job = portal.jobs.create(name_of(request), key.account);
     let operations = Arc::clone(&key.operations);
     let work = action.run(Arc::clone(&operations), Arc::clone(&job));
-    // The portal's end waits for a payment, or the limit would not know of it.
+    // The portal does not end before the action has, so that the spending limit learns of its payment.
     Ok(job.run(Box::pin(async move { operations.run_to_end(work).await? })))
 }
 

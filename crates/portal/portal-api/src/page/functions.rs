@@ -126,7 +126,8 @@ impl FillBudget {
     }
 }
 
-/// `iono fn close` for a payer, who would not expect that it ends a function.
+/// Withdraws a payer's budgets, as `iono fn close` does. It refuses the function's owner, for whom that command would
+/// also end the function.
 pub(super) async fn withdraw_budgets(client: &Client, job: &Job, id: B256) -> Result<Value> {
     let function = Functions::of(client)?.find(&id.to_string()).await?;
     if function.info.owner == client.address().await? {

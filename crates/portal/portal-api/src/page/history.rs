@@ -22,7 +22,7 @@ use crate::handler_error::Answered;
 const PERIODS: u64 = 24;
 /// The market's use is that of so many of the newest orders.
 const MAX_ORDERS: u64 = 3_000;
-/// One dollar in the unit of tokens' prices.
+/// One dollar in the unit of tokens' prices, which have eight decimals.
 const DOLLAR: f64 = 1e8;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
@@ -78,6 +78,8 @@ fn use_by_period(leases: &[LeaseWords], now: u64) -> Vec<UsePeriod> {
 
 /// The time in which a lease has run, in unix seconds; `None` for a lease that its provider has not confirmed.
 fn running_time(words: &LeaseWords) -> Option<Range<u64>> {
+    // `end` is the end of the paid time. `stopped_at` is zero until the lease stops, and `settled_to` is zero until the
+    // provider confirms it.
     let start = words.end.saturating_sub(words.duration.into());
     let end = if words.stopped_at == 0 { words.end } else { words.stopped_at };
     (words.settled_to != 0).then_some(start..end)
@@ -103,6 +105,7 @@ fn read_bid(bid: &PastBid, tokens: &Tokens) -> Option<Bid> {
     let PastBid { block, size, token, rate, .. } = *bid;
     let token = tokens.by_id(token).ok()?;
     let tokens_per_hour: f64 = rate.hourly().parse().ok()?;
+    // A unit of capacity is a core, 4 GiB of memory and 64 GiB of storage. The chain counts sixtieths of it.
     let units = f64::from(size.sixtieths().max(1)) / f64::from(SIXTIETHS);
     let is_for_gpus = size.gpus > 0;
     let count = if is_for_gpus { f64::from(size.gpus) } else { units };

@@ -1,4 +1,5 @@
-//! An action that runs for the page: what it says, what the wallet has to sign, and how it ended.
+//! An action that runs for the page: what it says, what the wallet has to sign, and how it ended. It is called a job
+//! here, and has nothing to do with the jobs of `iono run`, which are in `runs.rs`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -178,7 +179,8 @@ impl Job {
                 ErrorKind::Declined,
                 format!("your browser wallet cannot sign to {purpose}: {message}"),
             )),
-            // The wallet may still send it, so the client has to keep what it stored for it.
+            // This is a timeout and not a refusal: the wallet may still send the transaction, so the client has to keep
+            // what it has stored for it.
             Ok(Err(_)) | Err(_) => Err(Error::new(
                 ErrorKind::Timeout,
                 format!("your browser wallet did not answer whether to {purpose}"),
@@ -193,7 +195,8 @@ impl Job {
         self.change(|view| view.prompt = None);
     }
 
-    /// Whether the page may pass a request to its wallet: not if another one did, unless it insists.
+    /// Whether the asking page may pass the prompt `id` to its wallet. If several tabs follow the job, only the first
+    /// may, so that the wallet is not asked twice. `again` overrides that.
     pub(crate) fn take_prompt(&self, id: u64, again: bool) -> bool {
         let mut may = false;
         self.change(|view| {

@@ -22,7 +22,8 @@ pub trait Machine: Send + Sync {
     #[cfg(feature = "storage")]
     async fn vault_access(&self, name: String) -> Result<iono_storage::Access>;
 
-    /// Shows the funds among the costs of the key of `iono` by the names of their vaults, as far as holders answer.
+    /// Names each storage fund in the `costs` of the key of `iono` after its vault, as far as the vaults' holders
+    /// answer.
     #[cfg(feature = "storage")]
     async fn name_vaults(&self, costs: &mut iono_client::costs::Costs) -> Result<()>;
 

@@ -92,7 +92,7 @@ async fn first_listing(chain: &Chain, id: u32) -> Result<Listing> {
     listing(chain, &Provider::load(chain, id).await?).await
 }
 
-/// A provider without the check of its GPUs, for which the logs of a week are read.
+/// A provider's listing. It leaves out the check of the provider's GPUs, since finding that takes the logs of a week.
 pub(super) async fn listing(chain: &Chain, provider: &Provider) -> Result<Listing> {
     let (mut answers, cpu_speed) =
         tokio::join!(offers::fetch([provider], offers::ANSWER_TIMEOUT), CpuSpeed::of(chain, provider.id));

@@ -75,7 +75,8 @@ impl Portal {
             .await
     }
 
-    /// The client with which providers are asked about leases. The key signs the certificate for that by itself.
+    /// The client with which providers are asked about leases, which takes a client certificate. The key of `iono` can
+    /// sign one at any time. The client of a browser's account cannot sign here.
     pub(super) async fn tenant(&self, connected: Address) -> Result<Client> {
         match &self.key {
             Some(key) => Ok(key.operations.client().clone()),

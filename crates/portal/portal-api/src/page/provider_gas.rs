@@ -1,4 +1,5 @@
-//! The gas that a provider has paid for its leases. Its events name the transactions, which no RPC lists by sender.
+//! The gas that a provider has paid for its leases. No RPC lists transactions by their sender, so they are found
+//! through the provider's events.
 
 use std::collections::BTreeSet;
 

@@ -24,7 +24,8 @@ use super::{
 };
 use crate::handler_error::Answered;
 
-/// The header with the seconds in which a free RPC plan earns what a response has cost.
+/// The header that says how many seconds an idle page has to wait before it repeats the request, so that the RPC calls
+/// behind it stay within a free RPC plan.
 const PAUSE_HEADER: &str = "x-affordable-pause";
 
 /// The manifests that the editor offers to start from.
@@ -70,8 +71,8 @@ pub(super) fn api(portal: Portal) -> Router {
         .with_state(Arc::new(portal))
 }
 
-/// Tells a page that nobody uses how seldom it has to refresh. The cost depends on the account and on the market, so the
-/// page cannot know it.
+/// Measures the RPC calls of a request, and sets [`PAUSE_HEADER`]. Their cost depends on the account and on the market,
+/// so the page cannot know it.
 async fn state_affordable_pause(request: Request, next: Next) -> Response {
     let (mut response, cost) = RpcCost::measure(next.run(request)).await;
     response.headers_mut().insert(PAUSE_HEADER, HeaderValue::from(cost.affordable_pause().as_secs()));
@@ -134,7 +135,7 @@ pub(super) struct Funds {
 }
 
 async fn account(Reader(client): Reader) -> Answered<Funds> {
-    // A deposit between the two reads would be in both.
+    // Both are read at one block if possible. A deposit between the two reads would otherwise be counted twice.
     Ok(Json(client.read_preferring_snapshot(read_funds).await?))
 }
 

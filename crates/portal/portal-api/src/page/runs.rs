@@ -1,4 +1,4 @@
-//! The jobs of this machine. The page starts them with the key of `iono`.
+//! The jobs of `iono run` on this machine, which the paths call runs. The page starts them with the key of `iono`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -96,7 +96,8 @@ async fn news(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answ
     let mut status = portal.machine.job_store()?.status(&id)?;
     let account = portal.machine.terminal_account()?.unwrap_or_default();
     let client = portal.tenant(account).await?;
-    // Providers answer only while the certificate that `iono` has saved is valid. What the chain has told stays.
+    // Providers answer only while the certificate that `iono` has saved is valid. So a failure is ignored, and the
+    // status keeps what the chain has told.
     drop(Box::pin(status.refresh(&client)).await);
     let findings = status.findings(unix_now());
     Ok(Json(JobNews {

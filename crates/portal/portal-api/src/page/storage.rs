@@ -135,7 +135,7 @@ async fn download(Open(vault): Open, Query(Named { name }): Query<Named>) -> Res
     let object = vault.object(&object_name(&name)?).await?.ok_or_else(missing)?;
     let size = object.size();
     let mut chunks = vault.read_object(object, 0..size);
-    // Until the first bytes are there, a failure can still be told.
+    // The first chunk is read before the response begins, so that an early failure still becomes an error response.
     let body = Body::from_stream(stream::iter(chunks.try_next().await?.map(Ok)).chain(chunks));
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
@@ -156,7 +156,7 @@ async fn upload(Open(vault): Open, Query(Named { name }): Query<Named>, body: Bo
 
 async fn remove(Open(vault): Open, Json(Named { name }): Json<Named>) -> Answered<()> {
     vault.remove(&object_name(&name)?, false).await?;
-    // The file is removed, whatever becomes of this.
+    // The file is removed even if the compaction fails, so the page does not wait for it.
     tokio::spawn(async move { vault.compact().await });
     Ok(Json(()))
 }

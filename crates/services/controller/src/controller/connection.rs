@@ -28,7 +28,7 @@ pub(super) struct Connection {
     pub(super) client: Client,
     pub(super) keeper: LeaseKeeper,
     pub(super) key: SpendingKey,
-    /// The group of the service's replicas.
+    /// The id under which the spending key's contract lists the orders of the service's replicas.
     pub(super) group: B256,
     /// The group of the leases in which its controller runs.
     host_group: B256,
@@ -84,7 +84,8 @@ impl Connection {
         Ok(hosts.into_iter().rfind(Order::is_open))
     }
 
-    /// Moves the last time of the host's renewal on. A host that is not marked as renewing stays so.
+    /// Postpones the time until which the provider renews the lease of a hosted controller. A lease that is not marked
+    /// as renewing stays so.
     pub(super) async fn prolong_host(&self) -> Result<()> {
         let Some(host) = self.host().await? else { return Ok(()) };
         let Some(renewal) = self.client.lease(host.id.0).renewal().await? else { return Ok(()) };

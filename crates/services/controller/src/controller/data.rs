@@ -36,16 +36,18 @@ const MAX_HANDOVERS: u32 = 3;
 /// The state of a service's data. At most one job works on it at a time.
 #[derive(Default)]
 pub(super) struct Data {
+    /// The service's open orders and leases.
     members: Vec<Member>,
     /// The members that were there when the vault was first read, and have not been seen waiting for their volumes.
     inherited: BTreeSet<LeaseId>,
     holdings: Option<Holdings>,
     /// Whether the roles in the holdings were corrected, so that the vault has others.
     is_record_outdated: bool,
-    /// When the vault is read next, which comes before any step; `None` for at once.
+    /// When the vault is read next; `None` for at once. A read that is due comes before any step.
     read_at: Option<Instant>,
     vault_failure: Option<String>,
     task: Option<Task>,
+    /// The latest failed step, with the pause before its next attempt.
     setback: Option<Setback>,
     stop: Option<Stop>,
     /// When the last snapshot of this controller's run ended.
@@ -54,7 +56,7 @@ pub(super) struct Data {
     handover_time: Duration,
     handovers: Option<Handovers>,
     parting_snapshot: Option<PartingSnapshot>,
-    /// Why the last handover has failed. It outlasts the setback, which the next snapshot ends.
+    /// Why the last handover has failed. Unlike `setback`, a successful snapshot does not clear it.
     handover_failure: Option<String>,
     update_snapshot: UpdateSnapshot,
     /// Whether no snapshot begins, because containers are being replaced.

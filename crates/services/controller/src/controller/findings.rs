@@ -1,4 +1,4 @@
-//! The findings of a running controller.
+//! The findings of a running controller: the problems that its status reports to the owner, each with a remedy.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub(super) fn vitals(controller: &Controller, serving: u32) -> Vitals {
 pub(super) fn add(controller: &Controller, vitals: &Vitals, serves_only: bool, status: &mut Status) {
     let description = &controller.description;
     let mut findings = Vec::from_iter(nothing_serves(controller, &status.replicas));
-    // A further gateway is meant to leave the claim to another controller.
+    // A controller that only serves as a further gateway never orders, so it is no problem that another one does.
     let states = vitals.states.iter().filter(|state| !serves_only || **state != RuleState::Superseded);
     findings.extend(states.filter_map(|state| of_state(controller, *state, status.first_end())));
     findings.extend(failed_steps(controller));

@@ -31,7 +31,7 @@ use crate::description::Description;
 use crate::signers::SignerSecret;
 use crate::workload::Target;
 
-/// How often a link gets a new client certificate. A provider ends a connection with its certificate, so a new
+/// How often a link gets a new client certificate. A provider ends a connection when its certificate expires, so a new
 /// connection should have most of that lifetime ahead.
 const CERTIFICATE_RENEWAL: Duration = Duration::from_hours(1);
 const BUFFER_BYTES: usize = 64 << 10;

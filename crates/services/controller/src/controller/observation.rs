@@ -60,6 +60,8 @@ impl Controller {
     fn chain_view(&self, view: &View) -> Option<ChainView> {
         let key = view.key_state(self.secret.address());
         let claim = match self.claim.standing() {
+            // The controller is about to send its claim, which makes it the only one that may order. It decides after
+            // that.
             ClaimStatus::Unclaimed if view.can_send(self.secret.address()) => return None,
             // A controller that cannot send does nothing either way, and the rules then tell why.
             ClaimStatus::Ours | ClaimStatus::Unclaimed => rules::Claim::Ours,

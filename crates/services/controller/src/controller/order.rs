@@ -30,6 +30,7 @@ const DRAWN_PROVIDERS: usize = 128;
 /// What the order of one replica takes, in the token's smallest unit.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct OrderCost {
+    /// The most that the order can cost, which is reserved in escrow.
     pub(super) reserve: u128,
     /// The free balance without which the market refuses it.
     pub(super) deposit: u128,
@@ -44,6 +45,7 @@ pub(super) struct OrderPlan {
     pub(super) occupied: Vec<ProviderId>,
     /// The providers that have a replica and do not answer.
     pub(super) silent: Vec<ProviderId>,
+    /// This controller's claim. The spending key's contract takes the order only while that claim is the latest.
     pub(super) claim: B256,
 }
 
@@ -97,7 +99,8 @@ pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<Pl
     let mut rental =
         keeper.with_client(&client).rental(Workload::new(manifest, options).selected_by(selection));
     match rental.place().await {
-        // The order goes on as one that was interrupted would, so there is only one way to its lease.
+        // Nothing waits here for the lease. The controller later resumes the order as it would after a restart, so
+        // there is only one way to a lease.
         Ok(order) => {
             Ok(PlacedOrder { id: LeaseId(order.id()), provider: rental.chosen_provider().map(ProviderId) })
         }

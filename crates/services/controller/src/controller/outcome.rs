@@ -20,16 +20,16 @@ use super::{Controller, Ordering, lease_span, note};
 /// What a job has found out or done.
 pub(super) enum Outcome {
     Connected(Result<Arc<Connection>>),
-    /// The chain, as of a read that began after this number of changes.
+    /// A view of the chain, with the value that the controller's counter `changes` had when the read began.
     Read(u64, Result<Box<View>>),
     Claimed(Result<()>),
     Quoted(Result<OrderCost>),
     Ordered(Version, Result<PlacedOrder, OrderFailure>),
     /// The lease with this number was extended or closed.
     Changed(LeaseId, Result<()>),
-    /// The chain names this version for this lease.
+    /// The result of the transaction that updates this lease in place to this version.
     Staged(LeaseId, Version, Result<()>),
-    /// The manifest of a replica, as of this number of its changes.
+    /// The search for a replica's manifest, with the number of changes that the lease had when the search began.
     LookedUp(LeaseId, Option<u16>, Lookup),
     Routed(LeaseId, Result<Route>),
     Delivered(LeaseId, Result<()>),

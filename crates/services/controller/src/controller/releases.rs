@@ -72,8 +72,9 @@ impl Releases {
         self.fallback.as_ref().map(|release| release.workload.version)
     }
 
-    /// Whether an update in place to this version waits for no snapshot, since the version that it replaces may never serve
-    /// for one. That also holds if the owner has asked for the earlier version again.
+    /// Whether this version is the fallback, also if the owner has asked for it again. An update in place to it does
+    /// not
+    /// wait for a snapshot, since the version that it replaces may never serve, and so never get one.
     pub(super) fn is_way_back(&self, version: Version) -> bool {
         self.fallback_version() == Some(version)
     }

@@ -1,4 +1,8 @@
 //! What the controller knows of one order of its service: from the chain, from the provider and from the gateway.
+//!
+//! The agreed manifest is the one whose hash the chain has for the lease. The rollout is how far the provider has
+//! applied it. A link is the gateway's connection to the replica, and a route is what the chain tells for that link. A
+//! run is one process of the controller.
 
 mod for_rules;
 
@@ -172,6 +176,7 @@ impl Replica {
     }
 
     fn note_rollout(&mut self, report: &ProviderReport) {
+        // A rollout that is done stays so until the next manifest.
         let is_open = self.rollout().is_some_and(|rollout| rollout != Rollout::Done);
         let Some((agreed, _)) = self.agreed.as_ref().filter(|_| is_open) else { return };
         self.rollout = match report.manifest_hash {
@@ -224,6 +229,7 @@ impl Replica {
         self.report.as_ref().filter(has_started).filter(|_| !self.is_serving() || self.has_lasting_problem())
     }
 
+    /// Whether the provider names more than a slow start, such as crashes, a missing image, or a network cut for abuse.
     pub(super) fn has_lasting_problem(&self) -> bool {
         self.report.as_ref().is_some_and(|report| report.is_cut || report.problem != Problem::NoAnswer)
     }

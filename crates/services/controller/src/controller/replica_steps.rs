@@ -70,7 +70,8 @@ pub(super) async fn look_up_version(
     tokio::time::timeout(LOOKUP_TIMEOUT, look_up).await.unwrap_or(Lookup::NoAnswer)
 }
 
-/// Has the order decided, and gives its provider the images and the manifest, unless an earlier run has done so.
+/// Takes the order through its match to a lease, and gives the provider the images and the manifest, unless an earlier
+/// run of the controller has done so.
 pub(super) async fn deliver(
     client: &Client,
     id: LeaseId,
@@ -83,7 +84,8 @@ pub(super) async fn deliver(
         Some(mut record) if !record.done => {
             // The run that placed the order may have died before it learnt the number.
             record.order = Some(id.0);
-            // The folder's lock shows that this run is over, even if another process has its id now.
+            // This controller holds the folder's lock, so the process that wrote the record does not work on it any
+            // more, even if another process has the same id now.
             record.process = None;
             Box::pin(client.resume_records(vec![record], timeout)).await.map(drop)
         }
@@ -133,8 +135,9 @@ fn report_of(status: &LeaseStatus) -> ProviderReport {
     }
 }
 
-/// How far a provider has come with the manifest that it has. Until it is through with all services, it calls those
-/// starting whose containers it keeps, and its count of ready ones includes those that it will replace.
+/// How far a provider has come with the manifest that it has. Until it is through with all services, it reports a
+/// service as starting even if it keeps that service's containers.
+/// Its count of ready containers also includes those that it has yet to replace.
 fn rollout_of(services: &[ServiceStatus]) -> Rollout {
     fn code(service: &ServiceStatus) -> Option<&str> {
         // A notice of abuse or of a denial does not come from a container.

@@ -23,6 +23,7 @@ const WATCH_AFTER_END: Duration = Duration::from_mins(15);
 /// The orders of a service that are live, or have ended a short time ago.
 pub(super) struct Replicas {
     by_id: BTreeMap<LeaseId, Replica>,
+    /// How many of the service's orders the chain listed at the last read. The list is read again when that differs.
     orders_read: u64,
 }
 

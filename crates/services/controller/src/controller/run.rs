@@ -85,6 +85,8 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
         return Err(Error::new(ErrorKind::Usage, why));
     }
     let _lock = folder.lock_for_controller().await?;
+
+    // If a move to the next market has left a request, the controller starts with the description from that request.
     let can_move = options.secret_file.is_none() && !options.serve_only && !options.behind_proxy;
     let relocation = can_move.then(|| Relocation::of(&folder));
     let adopted = relocation.as_ref().map(Relocation::adopt).transpose()?.flatten();
@@ -247,11 +249,14 @@ impl Runner {
         findings::add(&self.controller, &vitals, self.serves_only, &mut status);
         status.url = Some(self.listener.url());
         self.monitoring.publish(&status, &vitals);
-        // A controller whose key is revoked cannot close what an interrupted `down` has left.
+
+        // The controller ends once the rules have nothing left for it to close. It does not wait for the leases to be
+        // gone, since with a revoked key it cannot close what an interrupted `down` has left.
         let is_over = status.state == State::ENDED
             && self.controller.decision.as_ref().is_some_and(|decision| decision.actions.is_empty());
         self.ended_since = is_over.then(|| self.ended_since.unwrap_or_else(Instant::now));
 
+        // Write the status when it has changed, and otherwise at intervals.
         let written = self.written_status.as_ref();
         let is_same = written
             .is_some_and(|written| Status { written_at: written.written_at, ..status.clone() } == *written);

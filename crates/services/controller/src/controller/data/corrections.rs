@@ -1,5 +1,6 @@
 //! Corrects what the general rules are told and what they decide, since they treat replicas as interchangeable and a
-//! service with volumes has its data in only one.
+//! service with volumes has its data in only one, the primary. A handover moves the data to a successor, and the roles
+//! say which replicas these two are.
 
 use std::time::Duration;
 
@@ -30,7 +31,7 @@ impl Data {
         if self.is_excused(replica.id) {
             lease.health = Health::Serving;
         } else if self.waits_in_vain(replica.id) {
-            // The rules then give it up, and do not blame the version.
+            // The rules give an unreachable replica up without counting that as a failure of its version.
             lease.health = Health::Unreachable;
         } else if lease.health == Health::Serving
             && self.roles().is_some_and(|roles| roles.primary != Some(replica.id))
@@ -57,6 +58,8 @@ impl Data {
             Action::Close { .. } if is_primary_in_doubt => false,
             Action::Close { replica, .. } => roles.is_some_and(|roles| roles.primary != Some(replica)),
         });
+
+        // Close the strays: former primaries, and replicas that have started without the data.
         if let Some(roles) = roles.filter(|_| is_ordering && !is_primary_in_doubt) {
             let strays = self.members.iter().filter(|member| roles.is_stray(member, self.saved_lease()));
             actions.extend(
@@ -67,6 +70,7 @@ impl Data {
 
     /// Whether a replica that is closed has volumes that nobody needs. Its provider keeps any others for a day.
     pub(in crate::controller) fn has_dispensable_volumes(&self, id: LeaseId) -> bool {
+        // Lease ids grow, so a replica with a higher id was ordered after the primary.
         let was_never_primary = self.primary().is_some_and(|primary| id > primary);
         was_never_primary || self.saved_primary == Some(id)
     }
@@ -94,6 +98,7 @@ impl Data {
         is_stopped && self.activity_of(id) == Some(Activity::NotServing)
     }
 
+    /// Whether a replica still waits for its volumes after the last handover that it may get.
     pub(in crate::controller) fn waits_in_vain(&self, id: LeaseId) -> bool {
         let has_had_all = self.handovers_to(id).is_some_and(|earlier| earlier.count >= MAX_HANDOVERS);
         has_had_all && self.activity_of(id) == Some(Activity::AwaitingRestore)

@@ -1,5 +1,8 @@
 //! Begins and ends the one job that works on a service's data: which step is due, the drain before a stop of the
 //! primary, and what the job's outcome changes.
+//!
+//! The primary is the replica that has the data. A step takes a snapshot of it, hands its data over to a successor, or
+//! records these roles in the vault. A job without a step only reads the vault.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +18,7 @@ use crate::description::Snapshots;
 
 /// How long requests get to finish before a stop. All new ones wait meanwhile.
 const DRAIN: Duration = Duration::from_secs(10);
-/// The vault is read this often, to learn of its alarm.
+/// The vault is read this often, to learn of its alarm: the warning that its holders will delete it.
 const READ_PAUSE: Duration = Duration::from_hours(1);
 const READ_RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// The first snapshot comes early. It saves what the owner has set up, and shows whether the hook works.
@@ -164,7 +167,8 @@ impl Data {
         tracing::warn!("{}", setback.message());
         metrics::counter!("iono_service_snapshot_failures_total").increment(1);
         self.setback = Some(setback);
-        // No visitor waits for another attempt while the vault is at fault.
+        // The vault is read before the next attempt. If it is at fault, no step runs, so the primary is not stopped in
+        // vain while visitors wait.
         self.read_at = None;
     }
 }

@@ -63,7 +63,8 @@ impl Replica {
     pub(in crate::controller) fn health(&self) -> Health {
         match &self.report {
             _ if self.is_serving() => Health::Serving,
-            // The rules then give it up, and do not blame the version.
+            // The provider has cut the replica's network for abuse. The rules give an unreachable replica up without
+            // counting that as a failure of its version.
             Some(report) if report.is_cut => Health::Unreachable,
             Some(report) => Health::NotServing(report.problem),
             None => Health::Unreachable,
@@ -80,7 +81,7 @@ impl Replica {
             provider: ProviderId(words.provider),
             age: view.now().saturating_duration_since(started_at),
             time_left: ends_at.saturating_duration_since(view.now()),
-            // The cost of an hour is rounded down.
+            // `extension_cost` rounds down, so one is added to keep the estimate from being too low.
             hourly_cost: hourly_cost.saturating_to::<u128>().saturating_add(1),
             can_extend: is_rate_allowed && !has_notice,
             has_notice,
