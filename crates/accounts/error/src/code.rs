@@ -18,8 +18,8 @@ pub enum ErrorCode<'a> {
     NoSpace,
     /// The client has closed a new lease because its machine cannot run the manifest.
     ClosedForMisfit,
-    /// The holders of a vault have no room for more data.
-    HoldersFull,
+    /// A holder, an indexer or an exit has no room, or has reached one of its limits.
+    ServiceFull,
     /// A contract has reverted with `Error(string)`, as tokens without custom errors do.
     RevertWithText,
     /// The RPC has reported a revert in its own words, without the revert's data.
@@ -35,7 +35,7 @@ impl<'a> ErrorCode<'a> {
             Self::LeaseClosed,
             Self::NoSpace,
             Self::ClosedForMisfit,
-            Self::HoldersFull,
+            Self::ServiceFull,
             Self::RevertWithText,
             Self::RevertWithoutData,
         ];
@@ -52,7 +52,7 @@ impl<'a> ErrorCode<'a> {
             Self::LeaseClosed => "lease_closed",
             Self::NoSpace => "no_space",
             Self::ClosedForMisfit => "closed_for_misfit",
-            Self::HoldersFull => "holders_full",
+            Self::ServiceFull => "full",
             Self::RevertWithText => "Error",
             Self::RevertWithoutData => "revert",
             Self::Other(name) => name,

@@ -1,5 +1,8 @@
 //! The objects of one owner in a cluster, and the state of leases derived from them. Labels alone say what belongs
 //! to a lease.
+//!
+//! A controller is the Deployment, StatefulSet or Job of a service. A pod is current if its `template` label, a
+//! fingerprint of the pod template, equals the controller's.
 
 mod controller;
 mod terminations;
@@ -7,6 +10,7 @@ mod terminations;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+pub(crate) use controller::{Controller, claim_size};
 use iono_primitives::LeaseId;
 use iono_runtime::{
     Crashes, Exit, ExitReason, ObservedLease, ObservedService, Replica, ReplicaState, RuntimeError,
@@ -16,14 +20,12 @@ use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+pub(crate) use terminations::Terminations;
+use terminations::{SteadyRuns, Termination, TerminationHistory, service_history};
 
 use crate::names::{annotation, controller_name, label, lease_of};
 use crate::pod_status::{has_failed, is_terminating};
 use crate::replica;
-use terminations::{SteadyRuns, Termination, TerminationHistory, service_history};
-
-pub(crate) use controller::{Controller, claim_size};
-pub(crate) use terminations::Terminations;
 
 /// Cached objects with the owner's labels.
 #[derive(Debug, Default)]
@@ -42,7 +44,7 @@ pub(crate) struct ClusterSnapshot {
     pub(crate) manifests: BTreeSet<LeaseId>,
     /// How deleted pods ended.
     pub(crate) terminations: TerminationHistory,
-    /// The last steady runs of existing pods.
+    /// For each existing pod, its last run that was long enough to reset the count of crashes.
     pub(crate) steady_runs: SteadyRuns,
 }
 
@@ -82,6 +84,7 @@ impl ClusterSnapshot {
     }
 
     fn service(&self, controller: &Controller<'_>, lease: LeaseId) -> ObservedService {
+        // A failed pod of a Job is its result, and stays a replica. Other failed pods are replaced.
         let pods = self.replicas(lease, controller.service());
         let (failed, running): (Vec<_>, Vec<_>) =
             pods.into_iter().partition(|one| !controller.has_jobs() && has_failed(&one.pod));
@@ -97,6 +100,9 @@ impl ClusterSnapshot {
                 manifest.clone_into(&mut replica.manifest_hash);
             }
         }
+
+        // Pods that were replaced count as restarts of their successor. In a StatefulSet that is the pod of the same
+        // name, and otherwise the newest one that has never exited.
         let failed: Vec<Termination> = failed.iter().map(|one| Termination::from_pod(&one.pod)).collect();
         let history =
             service_history(&self.terminations, lease, controller.service(), controller.template(), &failed);
@@ -126,7 +132,8 @@ impl ClusterSnapshot {
         }
     }
 
-    /// Stands for a pod that was deleted before its end, as by a drain of its node: its Job makes no other.
+    /// Makes up a failed replica for a Job's pod that was deleted before its end, as by a drain of its node. The Job
+    /// makes no other pod, so the replica would otherwise be missing for ever.
     fn lost_replica(
         &self,
         controller: &Controller<'_>,

@@ -1,6 +1,6 @@
 //! Chains of iptables that limit a lease's traffic, or cut it off.
 //!
-//! They are in the mangle table. Container engines rewrite the filter table, and let packets pass meanwhile. The
+//! They are in the mangle table, because container engines rewrite the filter table and let packets pass meanwhile. The
 //! kernel is the only state: each change begins with a listing, so deleted rules come back.
 
 mod chains;
@@ -9,12 +9,11 @@ mod listing;
 
 use std::process::Stdio;
 
-use tokio::io::AsyncWriteExt as _;
-use tokio::process::Command;
-
 pub use chains::{Attachment, Chain, TrafficRules, chain_names};
 pub use counters::Counters;
 use listing::Listing;
+use tokio::io::AsyncWriteExt as _;
+use tokio::process::Command;
 
 /// Makes iptables wait up to ten seconds for another program that changes the rules.
 const WAIT: [&str; 2] = ["-w", "10"];

@@ -7,7 +7,6 @@ mod reason;
 use iono_primitives::attributes::{ORDINAL, VERIFIED_SHIFT};
 use iono_primitives::{Attributes, Region};
 use iono_words::{OrderWords, ProfileWord, order_flags, profile_flags};
-
 pub use reason::{BlockingStatus, Ineligible, MachineKind};
 
 /// Why the order book would reject a bid of this provider; `None` if it would accept it. `provider_list` is the
@@ -106,6 +105,7 @@ fn check_attributes(wanted: u32, has: u32, tier: u8) -> Option<Ineligible> {
     if !missing.is_empty() {
         return Some(Ineligible::Compliance(missing));
     }
+    // The eight bits from bit 14 hold the worst trust tier that the order accepts; 0 accepts all.
     let lowest = (wanted >> 14) as u8;
     (lowest != 0 && tier > lowest).then_some(Ineligible::TrustTier { lowest, has: tier })
 }

@@ -63,7 +63,7 @@ impl ServiceError {
     /// `code` instead.
     #[must_use]
     pub fn is_no_room(error: &iono_error::Error) -> bool {
-        error.code() == Some(ErrorCode::HoldersFull)
+        error.code() == Some(ErrorCode::ServiceFull)
     }
 }
 
@@ -159,7 +159,7 @@ impl From<Refusal> for iono_error::Error {
             Code::Unpaid => Self::new(ErrorKind::Funds, error).hint(
                 "`iono storage status` names the cause; if the fund is short, `iono usage top-up` adds money",
             ),
-            Code::Full => Self::with_code(ErrorKind::Provider, error, ErrorCode::HoldersFull)
+            Code::Full => Self::with_code(ErrorKind::Provider, error, ErrorCode::ServiceFull)
                 .hint("holders have no room; `iono storage status` shows them"),
             _ => Self::new(ErrorKind::Provider, error),
         }

@@ -185,6 +185,7 @@ impl ActiveSlot {
 
     /// When the containers are removed: all operators have asked by then.
     pub(super) fn work_ends_at(&self) -> u64 {
+        // A task with terms is asked about in rounds, and gets one more turn after the last question.
         let turns = u64::from(self.assignment.terms().is_some());
         (self.times.last_question() + turns * self.times.turn).min(self.times.end)
     }
@@ -259,10 +260,11 @@ fn unsolved() -> ApiError {
 
 #[cfg(test)]
 mod tests {
-    use super::super::assignment::tests::{assignment, chain};
-    use super::*;
     use futures::FutureExt as _;
     use iono_challenge::Step;
+
+    use super::super::assignment::tests::{assignment, chain};
+    use super::*;
 
     async fn store() -> SharedStore {
         iono_database::connect("sqlite::memory:", "challenges").await.unwrap()

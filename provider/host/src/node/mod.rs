@@ -10,6 +10,7 @@ mod view;
 use std::sync::Arc;
 
 use alloy::primitives::Address;
+pub use capacity::free_beside_leases;
 use iono_bindings::TokenWord;
 use iono_database::{SharedStore, StoreError};
 use iono_primitives::{LeaseId, LightNodeId, TokenId};
@@ -18,6 +19,7 @@ use iono_runtime::{EventKind, Runtime};
 use iono_time::Timestamp;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{Notify, watch};
+pub use view::View;
 
 use self::holds::Holds;
 use crate::capacity::MachineOffer;
@@ -35,8 +37,6 @@ use crate::market::state::MarketState;
 use crate::pricing::conversion::with_current_price;
 use crate::public_addresses::PublicAddresses;
 use crate::transactor::LeaseTransactor;
-pub use capacity::free_beside_leases;
-pub use view::View;
 
 /// A running provider or light node.
 pub struct HostNode {
@@ -72,7 +72,7 @@ pub struct HostNode {
     pub leases_changed: Notify,
     /// Notified when a task needs the newest block. That ends a rest of the follower.
     pub head_needed: Notify,
-    /// What a challenge holds of the free capacity.
+    /// The part of the free capacity that is set aside for a challenge, a Slark node's test of this host's hardware.
     pub challenge_room: Arc<ChallengeRoom>,
     /// The cards that a check of GPUs holds.
     pub gpu_room: GpuRoom,

@@ -4,14 +4,6 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::Result;
 use iono_database::SharedStore;
-use iono_primitives::money::format_decimal;
-use iono_primitives::{LeaseState, OrderId, ProviderId};
-use iono_time::unix_now;
-use serde::Serialize;
-
-use super::as_text;
-use crate::cli::Common;
-use crate::registration;
 use iono_host::api::public_info::{Asker, bid_answer};
 use iono_host::config::Config;
 use iono_host::earnings::{Records, Sources};
@@ -20,6 +12,14 @@ use iono_host::market::lease::Lease;
 use iono_host::market::state::MarketState;
 use iono_host::market::tracked_order::{Outcome, TrackedOrder};
 use iono_host::program::{output, sources};
+use iono_primitives::money::format_decimal;
+use iono_primitives::{LeaseState, OrderId, ProviderId};
+use iono_time::unix_now;
+use serde::Serialize;
+
+use super::as_text;
+use crate::cli::Common;
+use crate::registration;
 
 #[derive(Debug, Serialize)]
 struct BidLine {
@@ -103,7 +103,8 @@ pub async fn leases(common: &Common, config: &Config, all: bool) -> Result<()> {
     let reader = sources::chain(config)?;
     let records =
         Records::read(Sources { store: &store, reader: &reader, provider, leases: book.leases() }).await;
-    // The list is needed most when the chain does not answer, and the present rates then give an estimate.
+    // A failed read is ignored, since the list is needed most when the chain does not answer. The earnings are then
+    // estimated from the leases' present rates.
     let records = records.unwrap_or_default();
     let open = |lease: &&Lease| all || !matches!(lease.state(), LeaseState::Closed | LeaseState::None);
     let lines: Vec<LeaseLine> =

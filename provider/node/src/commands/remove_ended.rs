@@ -7,13 +7,6 @@ use anyhow::{Result, ensure};
 use futures::future::join_all;
 use iono_bindings::LeaseWords;
 use iono_database::{SharedStore, StoreError};
-use iono_primitives::{CloseReason, LeaseId, LeaseState, ProviderId};
-use iono_runtime::{ObservedLease, Runtime, RuntimeError};
-use iono_time::{DAY, unix_now};
-use serde_json::json;
-
-use crate::cli::Common;
-use crate::{backend, hot_key, registration};
 use iono_host::challenge::container;
 use iono_host::config::Config;
 use iono_host::lease::ending;
@@ -22,6 +15,13 @@ use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::market::state::MarketState;
 use iono_host::program::{output, sources};
+use iono_primitives::{CloseReason, LeaseId, LeaseState, ProviderId};
+use iono_runtime::{ObservedLease, Runtime, RuntimeError};
+use iono_time::{DAY, unix_now};
+use serde_json::json;
+
+use crate::cli::Common;
+use crate::{backend, hot_key, registration};
 
 /// A lease that cannot be read from the chain counts as ended so many seconds after its last known end: its tenant
 /// may have extended it.
@@ -65,8 +65,9 @@ impl StoppedProvider {
         Ok(self.runtime.retire().await?)
     }
 
-    /// Removes the workload of a lease that has ended; false if only its kept volumes are left. Nobody can read them
-    /// while the daemon is down, so they stay for the [`OFFLINE_GRACE_PERIOD`].
+    /// Removes the workload of a lease that has ended. Returns false if an earlier run has done that, and only kept
+    /// volumes are left. The tenant cannot read those while the daemon is down, so they stay for the
+    /// [`OFFLINE_GRACE_PERIOD`] after the lease's end.
     async fn remove(
         &self,
         observed: &ObservedLease,

@@ -6,6 +6,12 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::U256;
 use anyhow::{Context as _, Result, bail, ensure};
+use iono_host::config::Config;
+use iono_host::data_folder::DataFolder;
+use iono_host::detach_note::DetachNoteFile;
+use iono_host::market::state::MarketState;
+use iono_host::program::{output, sources};
+use iono_host::service_note::ServiceNoteFile;
 use iono_metered::DrainState;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseState, ProviderId};
@@ -15,12 +21,6 @@ use serde_json::json;
 use super::remove_ended::StoppedProvider;
 use crate::cli::{Common, UninstallArgs};
 use crate::{acme, hot_key, requests};
-use iono_host::config::Config;
-use iono_host::data_folder::DataFolder;
-use iono_host::detach_note::DetachNoteFile;
-use iono_host::market::state::MarketState;
-use iono_host::program::{output, sources};
-use iono_host::service_note::ServiceNoteFile;
 
 /// Files that `tools/install-provider` installs, besides the configuration.
 const INSTALLED: [&str; 12] = [
@@ -145,8 +145,8 @@ async fn blocker_without_records(config: &Config) -> Result<Option<String>> {
     )))
 }
 
-/// What keeps the provider from being uninstalled while it has a storage node. Indexers and owners find a holder only
-/// through its provider.
+/// What keeps the provider from being uninstalled while it has a storage node, a "holder". Indexers and the owners of
+/// vaults find a holder only through its provider.
 pub(super) async fn blocker_of_holder(config: &Config) -> Option<String> {
     match DrainState::of_own_holder(config.services.storage.as_ref()?).await {
         Ok(DrainState { vaults: 0, .. }) => None,

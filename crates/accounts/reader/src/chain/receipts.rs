@@ -39,10 +39,11 @@ pub struct Mention {
 pub struct PaidTransaction {
     /// The block of the transaction.
     pub block: u64,
-    pub(crate) gas_wei: U256,
+    /// What the account has paid in ether.
+    pub gas_wei: U256,
     /// What the market's paymaster has taken, in the smallest unit of its token.
     #[serde(default)]
-    pub(crate) gas_token_units: U256,
+    pub gas_token_units: U256,
     /// What the logs of the transaction are about.
     pub mentions: Vec<Mention>,
     /// Who has got ether or tokens from the account by the transaction.
@@ -50,7 +51,7 @@ pub struct PaidTransaction {
     pub recipient: Option<Address>,
     /// The nonces of the account that its authorisations of EIP-7702 have used. They have no transaction of their own.
     #[serde(default)]
-    pub(crate) authorised_nonces: Vec<u64>,
+    pub authorised_nonces: Vec<u64>,
 }
 
 impl PaidTransaction {

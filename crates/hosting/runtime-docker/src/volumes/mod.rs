@@ -25,10 +25,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bollard::models::{Mount, MountPoint, MountTmpfsOptions, MountType, VolumeCreateRequest};
+use file_system::{Allocation, create_data_dir, mount_existing, prepare_volume, remove_volumes_where};
+pub(crate) use file_system::{can_mount, unmount};
 use iono_primitives::LeaseId;
 use iono_runtime::{RuntimeError, Service, Volume, VolumeKind, Workload, remove_dir};
 use iono_telemetry::fail_point;
+pub(crate) use missing::{is_used_by, leases_of};
 use tokio::sync::RwLock;
+pub(crate) use trial::VolumeTrial;
 
 use crate::data_folder::DataFolder;
 use crate::engine::labels::Container;
@@ -37,10 +41,6 @@ use crate::folders::entries;
 use crate::image_files::ImageFiles;
 use crate::images::Image;
 use crate::volume_records::VolumeId;
-use file_system::{Allocation, create_data_dir, mount_existing, prepare_volume, remove_volumes_where};
-pub(crate) use file_system::{can_mount, unmount};
-pub(crate) use missing::{is_used_by, leases_of};
-pub(crate) use trial::VolumeTrial;
 
 /// The kind of the engine's volumes in their labels.
 const KIND: &str = "volume";
@@ -57,7 +57,8 @@ fn has_name(path: &Path, name: &str) -> bool {
     path.file_name().is_some_and(|file| file == name)
 }
 
-/// Whether a mount is a volume that only the image declares, and that counts against the writable layer's limit.
+/// Whether a mount is a volume that only the image declares, and that counts against the writable layer's limit. With
+/// root, the manifest's volumes are bind mounts or tmpfs, so only the image's volumes have a name in the engine.
 pub(crate) fn is_declared_by_image(mount: &MountPoint) -> bool {
     can_mount() && mount.name.as_ref().is_some_and(|name| !name.is_empty())
 }
@@ -69,8 +70,8 @@ pub(crate) struct Volumes {
     image_files: ImageFiles,
     pub(crate) folder: Arc<DataFolder>,
     dir: PathBuf,
-    /// Removals of records share this lock. A look at all records takes it alone, so that it misses no volume that
-    /// is just being removed.
+    /// A removal of records holds this lock for reading, and a check of all records holds it for writing. Otherwise the
+    /// check could read a volume's record just before the volume is removed, and report the volume as lost.
     removals: RwLock<()>,
 }
 

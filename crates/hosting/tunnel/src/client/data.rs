@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use tokio::net::TcpStream;
-
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -54,6 +53,9 @@ impl DataConnection {
             };
             let open = match kind {
                 Kind::Open => Open::decode(&payload)?,
+
+                // The gateway's notice that it accepts no more data of the previous stream can arrive after that stream
+                // has ended here.
                 Kind::End if EndReason::is_late(kind, &payload) => continue,
                 Kind::Goodbye => return Err(TunnelError::Closed),
                 other => return Err(WireError::Unexpected(other).into()),
