@@ -38,7 +38,7 @@ function readings(replica: ReplicaUsage): Reading[] {
 }
 
 export function Usage({ lease }: { lease: number }) {
-  const { data, failure } = useLoaded<LeaseUsage>(`leases/${lease}/stats`, INTERVAL_MS);
+  const { data, failure } = useLoaded<LeaseUsage | null>(`leases/${lease}/stats`, INTERVAL_MS);
   if (!data && !failure) return null;
   return (
     <section aria-label="Usage">

@@ -5,10 +5,9 @@
 #[path = "../src/docker/export.rs"]
 mod export;
 
-/// Stands for the client's module, with a limit that short inputs reach.
-mod files {
-    pub const MAX_FILE: u64 = 1_024;
-}
+// This crate stands in for `iono-private-files`, with a limit that short inputs reach.
+extern crate self as iono_private_files;
+const MAX_FILE: u64 = 1_024;
 
 fn check(archive: &[u8]) {
     if let Ok(export) = export::Export::read(archive, tempfile::tempfile().unwrap()) {
