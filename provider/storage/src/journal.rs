@@ -66,7 +66,7 @@ pub(crate) async fn take_snapshots(
         return Ok(());
     }
     let mut writing = database::write(&parts.database).await?;
-    snapshots::take(&mut writing, vault.id, &vault.descriptor().key, offered).await?;
+    snapshots::adopt_and_trim(&mut writing, vault.id, &vault.descriptor().key, offered).await?;
     Ok(writing.commit().await?)
 }
 

@@ -57,7 +57,7 @@ pub(crate) struct OrderPrice {
 impl OrderPrice {
     /// Moves the provider's gas from `full_rent` to `fixed`. The `usual` rate, which is derived from providers' price
     /// lists, spreads that gas over the full time. A shorter order has to pay the same gas, so only the rest shrinks.
-    pub(crate) fn with_fixed_gas(self, usual: UsualRate) -> Self {
+    pub(crate) fn with_gas_moved_to_fixed(self, usual: UsualRate) -> Self {
         if usual.gas.0 == 0 {
             return self;
         }

@@ -22,6 +22,8 @@ use crate::usual_rate::UsualRate;
 const START_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// A provider may be slow to answer, or still be removing the tenant's last job.
 const PRICE_LIST_RETRY: Backoff = Backoff::constant(Duration::from_secs(2)).attempts(4);
+/// How many past blocks are searched for recent bids: none, since a job does not use them.
+const NO_BID_HISTORY: u64 = 0;
 
 /// What the orders of a run have in common.
 pub(crate) struct Offer {
@@ -31,7 +33,8 @@ pub(crate) struct Offer {
     max_rate: HourlyRate,
     /// The most that a lease costs for the time that is paid ahead, with gas.
     whole_price: WholePrice,
-    pub(crate) price: OrderPrice,
+    /// What an order reserves of the budget, split into a fixed part and a part that grows with its time.
+    pub(crate) order_price: OrderPrice,
 }
 
 impl Offer {
@@ -41,7 +44,7 @@ impl Offer {
         let manifest = manifest(spec, context.settings(), SERVICE)?;
         let options = OrderOptions { needs: spec.needs(), ..order_options(&spec.terms, &context.token) };
         let offer = match spec.terms.max_rate {
-            Some(_) => Self::at(context, &manifest, options, None).await?,
+            Some(_) => Self::quote_at_rate(context, &manifest, options, None).await?,
             None => Box::pin(Self::by_price_lists(context, &manifest, options)).await?,
         };
         context.emit(JobEvent::Quoted {
@@ -49,13 +52,16 @@ impl Offer {
             max_rate: offer.max_rate.clone(),
             budget: context.budget.limit.map(|limit| context.token.amount(limit)),
         });
-        let price = Box::new(offer.whole_price.clone());
-        context.emit(JobEvent::LeasePriced { seconds: offer.price.full_seconds, price });
+        context.emit(JobEvent::LeasePriced {
+            seconds: offer.order_price.full_seconds,
+            price: Box::new(offer.whole_price.clone()),
+        });
         Ok(offer)
     }
 
     /// Offers the usual rate, which follows from the median of the providers' price lists. If the budget does not pay
     /// for the shortest order at that rate, it offers a rate just above that of the provider with the least gas.
+    /// A provider charges the same gas however short a lease is, so gas is most of what a short order locks.
     async fn by_price_lists(context: &Context, manifest: &Manifest, options: OrderOptions) -> Result<Self> {
         let Context { client, token, .. } = context;
         let spec = context.spec();
@@ -64,17 +70,18 @@ impl Offer {
             require_gpu_on_market(client, &spec.size, &spec.terms).await?;
             return Err(no_price(options.needs));
         };
-        let offer = Self::at(context, manifest, options.clone(), Some(usual)).await?;
+        let offer = Self::quote_at_rate(context, manifest, options.clone(), Some(usual)).await?;
         let budget_left = context.budget.left(context.job.state().cost());
         match UsualRate::thrifty(&listed, token, spec.terms.duration) {
-            Some(thrifty) if budget_left < offer.price.shortest_order_cost() => {
-                Self::at(context, manifest, options, Some(thrifty)).await
+            Some(thrifty) if budget_left < offer.order_price.shortest_order_cost() => {
+                Self::quote_at_rate(context, manifest, options, Some(thrifty)).await
             }
             _ => Ok(offer),
         }
     }
 
-    async fn at(
+    /// Quotes an order for the full time at `usual_rate`. With `None`, the highest price in `options` applies.
+    async fn quote_at_rate(
         context: &Context,
         manifest: &Manifest,
         mut options: OrderOptions,
@@ -84,13 +91,17 @@ impl Offer {
         if let Some(usual) = usual_rate {
             options.price.max_rate = Some(usual.exact_hourly(full_seconds));
         }
-        let quote_options = QuoteOptions { price: options.price.clone(), blocks: 0, timeout: None };
+        let quote_options =
+            QuoteOptions { price: options.price.clone(), blocks: NO_BID_HISTORY, timeout: None };
         let QuoteWithGas { quote, whole_price, .. } =
             context.client.quote_with_gas(manifest, &quote_options).await?;
         let full_rent = quote.max_cost.units + quote.payer_fee.units;
-        let price = OrderPrice { fixed: quote.match_fee.units, full_seconds, full_rent };
-        let price = usual_rate.map_or(price, |usual| price.with_fixed_gas(usual));
-        Ok(Self { options, usual_rate, max_rate: quote.max_rate_per_hour, whole_price, price })
+        let mut order_price = OrderPrice { fixed: quote.match_fee.units, full_seconds, full_rent };
+        if let Some(usual) = usual_rate {
+            // The quoted rent includes the provider's gas, which does not shrink with a shorter order.
+            order_price = order_price.with_gas_moved_to_fixed(usual);
+        }
+        Ok(Self { options, usual_rate, max_rate: quote.max_rate_per_hour, whole_price, order_price })
     }
 
     /// The options of one order.
@@ -129,8 +140,11 @@ pub(crate) async fn require_gpu_on_market(client: &Client, size: &Size, terms: &
     }
     let name = size.gpu_model.as_deref().filter(|name| !name.eq_ignore_ascii_case("any"));
     let model: Option<GpuModel> = name.and_then(|name| name.parse().ok());
-    let query =
-        MarketQuery { gpu: Some(model.unwrap_or(GpuModel::ANY)), blocks: 0, ..MarketQuery::default() };
+    let query = MarketQuery {
+        gpu: Some(model.unwrap_or(GpuModel::ANY)),
+        blocks: NO_BID_HISTORY,
+        ..MarketQuery::default()
+    };
     if !client.market(&query).await?.providers.is_empty() {
         return Ok(());
     }

@@ -134,7 +134,8 @@ impl Scheduler {
         Ok(())
     }
 
-    /// Tells the tenant of the tasks that were held back, because an array's first tasks have all failed alike.
+    /// Tells the tenant of the tasks that were not run. If an array's first tasks all fail with the same exit code, as
+    /// after a typo, [`Tasks`] *holds* the waiting tasks and retries, so that nothing more is paid for them.
     fn report_held_tasks(&self) {
         let job = &self.context.job;
         let reason = self.tasks.reason_for_holding(job.description(), &job.state());
@@ -197,22 +198,30 @@ impl Scheduler {
             let leases_by_rank: Vec<u64> = self.idle.iter().map(Worker::lease_id).collect();
             self.context.client.join_network(&leases_by_rank).await?;
         }
-        loop {
-            self.give_tasks_to_idle_leases()?;
-            let stranded = self.order_leases().await?;
-            if stranded.is_empty() {
-                break;
-            }
-            for waiting in stranded {
-                self.tasks.queue.retry_anywhere_and_drop_checks(&waiting.avoided);
-            }
-        }
+        self.assign_tasks_and_order_leases().await?;
         if !self.fleet.keeps_idle_leases(!self.tasks.queue.is_empty()) {
             for worker in std::mem::take(&mut self.idle) {
                 self.spawn_close(worker.index);
             }
         }
         Ok(())
+    }
+
+    /// Gives waiting tasks to idle leases, and orders leases for the rest.
+    ///
+    /// A retry or a check avoids certain providers. If no other provider can be had, the retry is queued again for any
+    /// provider, and the check is dropped. Another pass then finds leases for those retries.
+    async fn assign_tasks_and_order_leases(&mut self) -> Result<()> {
+        loop {
+            self.give_tasks_to_idle_leases()?;
+            let without_other_provider = self.order_leases().await?;
+            if without_other_provider.is_empty() {
+                return Ok(());
+            }
+            for waiting in without_other_provider {
+                self.tasks.queue.retry_anywhere_and_drop_checks(&waiting.avoided);
+            }
+        }
     }
 
     async fn order_missing_nodes(&mut self) -> Result<()> {
@@ -226,11 +235,14 @@ impl Scheduler {
                 self.idle.push(worker);
                 continue;
             };
+            // The journal is about to list the attempt as running, before its command has started. Until the worker
+            // clears this flag, `Job::can_be_left` is false, so that this process does not leave the job too early.
             self.context.job.set_starting(true);
             let mut journal = self.context.job.lock_journal();
             let attempt = Attempt { run: journal.state().next_run, task: item.task, is_check: item.is_check };
             journal.append(Entry::Started { rental: worker.index, attempt })?;
             drop(journal);
+            // Keeps the log of the task's previous attempt. The error is ignored: a first attempt has no such log.
             drop(task_log::set_aside(&self.context, attempt));
             self.spawn_attempt(worker, attempt);
         }
@@ -239,7 +251,7 @@ impl Scheduler {
 
     /// Orders what the waiting tasks need. Returns the retries and checks for which no other provider can be had.
     async fn order_leases(&mut self) -> Result<Vec<WaitingTasks>> {
-        let mut stranded = Vec::new();
+        let mut without_other_provider = Vec::new();
         for waiting in self.tasks.queue.waiting() {
             let Demand::Leases(count) = self.fleet.demand(&waiting, self.idle.len()) else { continue };
             if let Err(error) = self.quote_once().await {
@@ -254,10 +266,10 @@ impl Scheduler {
                 self.spawn_order(order);
             }
             if waiting.avoids_providers() && !self.fleet.has_open_orders() {
-                stranded.push(waiting);
+                without_other_provider.push(waiting);
             }
         }
-        Ok(stranded)
+        Ok(without_other_provider)
     }
 
     async fn quote_once(&mut self) -> Result<()> {
@@ -278,7 +290,7 @@ impl Scheduler {
         let Some(offer) = &self.offer else { return Ok(None) };
         let mut journal = self.context.job.lock_journal();
         let budget_left = self.context.budget.left(journal.state().cost());
-        let Ok(plan) = self.supply.plan_order(avoided, orders_left, &offer.price, budget_left) else {
+        let Ok(plan) = self.supply.plan_order(avoided, orders_left, &offer.order_price, budget_left) else {
             return Ok(None);
         };
         let index = journal.state().rentals.len();
@@ -368,6 +380,7 @@ impl Scheduler {
         } else {
             Stage::Unmatched
         };
+        // A dry run sends no transaction. It ends the order with an error that carries the planned transactions.
         let is_dry_run = error.plan.is_some();
         // A retry only prefers another provider, so it is no news that the market has none.
         let lacks_other_provider =

@@ -1,4 +1,7 @@
 //! A database is a function whose requests are its writes (SS-4).
+//!
+//! The contract gives each request a *nonce*: a hash over all requests so far, with their count in the low 48 bits.
+//! [`Call::count_of`] extracts that count, which is also the request's own number.
 
 use alloy::primitives::Address;
 use iono_bindings::IFunctionBook;
@@ -39,7 +42,8 @@ impl Function {
 
     /// All writes, oldest first, also those that failed.
     pub async fn writes(&self) -> Result<Vec<Write>> {
-        let events = self.events::<IFunctionBook::Requested>(None, self.info.createdIn).await?;
+        let no_topic_filter = None;
+        let events = self.events::<IFunctionBook::Requested>(no_topic_filter, self.info.createdIn).await?;
         let write = |event: IFunctionBook::Requested| Write {
             number: Call::count_of(event.details.nonce),
             time: event.details.time,
@@ -58,7 +62,9 @@ impl Caller {
         let newest_block = function.client().chain().block_number().await?;
         let confirmed_block = (newest_block + 1).saturating_sub(confirmations.into());
         let read = function.functions.book.functionOf(function.id).block(confirmed_block.into());
-        let log = read.call().await.or_call("cannot read the database's log")?.log;
-        self.call(query.input(Call::count_of(log)).into()).await
+        // The contract's field `log` is the nonce of the last request.
+        let last_nonce = read.call().await.or_call("cannot read the database's log")?.log;
+        let confirmed_writes = Call::count_of(last_nonce);
+        self.call(query.input(confirmed_writes).into()).await
     }
 }

@@ -25,7 +25,8 @@ pub fn is_offered(config: &Config) -> bool {
     config.leases.private_networks && is_plain_docker && config.gateway.is_none() && Interface::is_supported()
 }
 
-/// The addresses of a lease's first replicas, in the order of the manifest.
+/// The addresses of a lease's replicas, in the order of the manifest. `number` is the lease's number in the network.
+/// Replicas beyond [`NetworkRequest::MAX_MEMBERS`] get no address.
 #[must_use]
 pub fn addresses(manifest: &LeaseManifest, number: u8) -> Vec<ReplicaAddress> {
     let replicas = manifest
@@ -48,16 +49,54 @@ struct Run {
     started_at: Option<u64>,
 }
 
-struct Member {
+/// What this host keeps open for one lease in a private network. The stored counterpart is the lease's [`Membership`].
+struct Attachment {
+    /// The lease's UDP port, which stays bound when the tunnel is replaced.
     socket: Arc<UdpSocket>,
+    /// The peers with which the tunnel was started.
     peers: Vec<NetworkPeer>,
+    /// The network interface in each running container.
     interfaces: Vec<(Run, Arc<Interface>)>,
+    /// Carries packets between the interfaces and the peers.
     tunnel: Option<Tunnel>,
+}
+
+impl Attachment {
+    /// Gives each run an interface if it has none. Tries all of them, and returns the first error.
+    async fn add_interfaces(
+        &mut self,
+        node: &HostNode,
+        lease: LeaseId,
+        runs: Vec<Run>,
+    ) -> Result<(), RuntimeError> {
+        let mut first_error = None;
+        for run in runs {
+            if self.interfaces.iter().any(|(known, _)| *known == run) {
+                continue;
+            }
+            let created = create_interface(node, lease, &run.place).await;
+            match created {
+                Ok(interface) => self.interfaces.push((run, Arc::new(interface))),
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+        first_error.map_or(Ok(()), Err)
+    }
+
+    fn start_tunnel(&mut self, node: &HostNode, lease: LeaseId, joined: Membership) {
+        let interfaces = self.interfaces.iter().map(|(_, interface)| Arc::clone(interface)).collect();
+        let peers = joined.peers.iter().map(peer).collect();
+        // The secret key derives from the provider's hot key, which may have been replaced since the lease joined. The
+        // public key that the peers know selects the secret key that matches it.
+        let secret_key = node.manifests.network_key(lease, Some(joined.member.public_key));
+        self.tunnel = Some(Tunnel::start(Arc::clone(&self.socket), secret_key, peers, interfaces));
+        self.peers = joined.peers;
+    }
 }
 
 /// The leases of this host that are in private networks.
 #[derive(Default)]
-pub struct Networks(Mutex<HashMap<LeaseId, Member>>);
+pub struct Networks(Mutex<HashMap<LeaseId, Attachment>>);
 
 impl Networks {
     /// Records the membership that `for_port` makes. A new lease gets the highest UDP port that is free; the router
@@ -71,20 +110,22 @@ impl Networks {
         lease: LeaseId,
         for_port: impl FnOnce(u16) -> Membership,
     ) -> io::Result<()> {
-        let (mut members, range) = (self.0.lock().await, node.config().listen.ports);
-        let known = membership(node, lease).map(|known| known.member.endpoint.port());
-        let ports = known.into_iter().chain((range.first..=range.last).rev());
-        let port = member(&mut members, node, lease, ports)?.socket.local_addr()?.port();
+        let mut attachments = self.0.lock().await;
+        let range = node.config().listen.ports;
+        let stored_port = membership(node, lease).map(|joined| joined.member.endpoint.port());
+        let ports = stored_port.into_iter().chain((range.first..=range.last).rev());
+        let attachment = get_or_attach(&mut attachments, node, lease, ports)?;
+        let port = attachment.socket.local_addr()?.port();
         node.market().change_lease(lease, |lease| lease.network = Some(for_port(port)));
         Ok(())
     }
 
     /// For each peer of a lease, whether it has answered.
     pub async fn connected(&self, lease: LeaseId) -> Vec<bool> {
-        let members = self.0.lock().await;
-        members
+        let attachments = self.0.lock().await;
+        attachments
             .get(&lease)
-            .and_then(|member| member.tunnel.as_ref())
+            .and_then(|attachment| attachment.tunnel.as_ref())
             .map(Tunnel::connected)
             .unwrap_or_default()
     }
@@ -105,34 +146,28 @@ impl Networks {
     /// # Errors
     /// The first replica that gets no interface; the others have theirs.
     pub async fn apply(&self, node: &HostNode, seen: &ObservedLease) -> Result<(), RuntimeError> {
-        let (lease, mut members) = (seen.lease, self.0.lock().await);
-        let (Some(joined), Some(sent)) = (membership(node, lease), node.manifests.get(lease).await?) else {
-            return Ok(());
-        };
+        let lease = seen.lease;
+        let mut attachments = self.0.lock().await;
+        let joined = membership(node, lease);
+        let Some(sent) = node.manifests.get(lease).await? else { return Ok(()) };
+        let Some(joined) = joined else { return Ok(()) };
         let port = joined.member.endpoint.port();
-        let member = member(&mut members, node, lease, [port]);
-        let member = member.map_err(|error| RuntimeError::Refused(format!("UDP port {port}: {error}")))?;
+        let attachment = get_or_attach(&mut attachments, node, lease, [port])
+            .map_err(|error| RuntimeError::Refused(format!("UDP port {port}: {error}")))?;
         let runs = runs(addresses(sent.manifest(), joined.member.number), seen);
-        let is_stale =
-            member.peers != joined.peers || member.interfaces.iter().any(|(run, _)| !runs.contains(run));
-        if is_stale && let Some(tunnel) = member.tunnel.take() {
+
+        let has_ended_run = attachment.interfaces.iter().any(|(run, _)| !runs.contains(run));
+        let is_stale = attachment.peers != joined.peers || has_ended_run;
+        if is_stale && let Some(tunnel) = attachment.tunnel.take() {
             tunnel.stop().await;
         }
-        member.interfaces.retain(|(run, _)| runs.contains(run));
-        let (before, mut result) = (member.interfaces.len(), Ok(()));
-        for run in runs {
-            if member.interfaces.iter().all(|(known, _)| *known != run) {
-                let created = create_interface(node, lease, &run.place).await;
-                result =
-                    result.and(created.map(|interface| member.interfaces.push((run, Arc::new(interface)))));
-            }
-        }
-        if member.tunnel.is_none() || member.interfaces.len() > before {
-            let interfaces = member.interfaces.iter().map(|(_, interface)| Arc::clone(interface)).collect();
-            let (socket, peers) = (Arc::clone(&member.socket), joined.peers.iter().map(peer).collect());
-            let key = node.manifests.network_key(lease, Some(joined.member.public_key));
-            member.tunnel = Some(Tunnel::start(socket, key, peers, interfaces));
-            member.peers = joined.peers;
+        attachment.interfaces.retain(|(run, _)| runs.contains(run));
+
+        let count_before = attachment.interfaces.len();
+        let result = attachment.add_interfaces(node, lease, runs).await;
+        let has_new_interface = attachment.interfaces.len() > count_before;
+        if attachment.tunnel.is_none() || has_new_interface {
+            attachment.start_tunnel(node, lease, joined);
         }
         result
     }
@@ -147,15 +182,15 @@ pub fn membership(node: &HostNode, lease: LeaseId) -> Option<Membership> {
     known.network.clone().filter(|_| known.state() != LeaseState::Closed && !known.abuse.is_cut())
 }
 
-/// A lease's member of its network. A new member gets the first of the ports that is free.
-fn member<'a>(
-    members: &'a mut HashMap<LeaseId, Member>,
+/// Returns a lease's attachment. If it has none, creates one on the first of the ports that is free.
+fn get_or_attach<'a>(
+    attachments: &'a mut HashMap<LeaseId, Attachment>,
     node: &HostNode,
     lease: LeaseId,
     ports: impl IntoIterator<Item = u16>,
-) -> io::Result<&'a mut Member> {
-    let vacant = match members.entry(lease) {
-        Entry::Occupied(member) => return Ok(member.into_mut()),
+) -> io::Result<&'a mut Attachment> {
+    let vacant = match attachments.entry(lease) {
+        Entry::Occupied(occupied) => return Ok(occupied.into_mut()),
         Entry::Vacant(vacant) => vacant,
     };
     let address = node.config().listen.lease_api.ip();
@@ -163,7 +198,7 @@ fn member<'a>(
     let socket = socket.ok_or(io::ErrorKind::AddrInUse)?;
     socket.set_nonblocking(true)?;
     let socket = Arc::new(UdpSocket::from_std(socket)?);
-    Ok(vacant.insert(Member { socket, peers: Vec::new(), interfaces: Vec::new(), tunnel: None }))
+    Ok(vacant.insert(Attachment { socket, peers: Vec::new(), interfaces: Vec::new(), tunnel: None }))
 }
 
 /// The newest running container of each replica.

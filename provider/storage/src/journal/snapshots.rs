@@ -1,15 +1,8 @@
 //! Keeps the records of a vault's snapshots, and deletes the commits that they replace.
 //!
 //! A *snapshot* is a run of commits that states the whole vault again, from after commit `base` up to commit `end`. The
-//! vault signs a record of it. `latest` is the snapshot from which a new machine reads, and `origin` the one at which
-//! the journal begins.
-//!
-//! A holder that is so far behind that the commits it lacks are deleted everywhere *skips* to the origin. It then
-//! cannot know which pieces those commits have freed. So all its pieces are *in doubt* until the snapshot names them
-//! again, and the rest is freed at the snapshot's end.
-//!
-//! A *rollback* is the owner's signed acceptance that the journal's last commits are lost. Snapshots from before it
-//! keep a valid signature, but may belong to those *abandoned* commits.
+//! vault signs a record of it. A holder keeps two such records: `latest`, from which a new machine reads, and `origin`,
+//! at which the journal begins.
 
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
@@ -27,8 +20,12 @@ pub(crate) async fn read(database: impl SqliteExecutor<'_>, vault: B256) -> Resu
     Ok(decode(&record)?)
 }
 
-/// Takes the rollbacks, and those of the snapshots that are later than the holder's own. `key` is the vault's.
-pub(super) async fn take(
+/// Stores the offered rollbacks, and the offered snapshots that are later than the holder's own. A later origin can
+/// delete the commits before it. `key` is the vault's.
+///
+/// A *rollback* is the owner's signed acceptance that the journal's last commits are lost. Snapshots from before it
+/// keep a valid signature, but may belong to those *abandoned* commits.
+pub(super) async fn adopt_and_trim(
     writing: &mut SqliteConnection,
     vault: B256,
     key: &PublicKey,
@@ -45,15 +42,16 @@ pub(super) async fn take(
             kept.latest = None;
         }
     }
-    if if_later(offered.latest.as_ref(), kept.latest.as_ref(), key)?.is_some() {
+    if verify_if_later(offered.latest.as_ref(), kept.latest.as_ref(), key)?.is_some() {
         kept.latest = offered.latest;
     }
 
     // With a later origin the holder deletes the commits before it, skips to it, or keeps its journal as it is.
-    if let Some(origin) = if_later(offered.origin.as_ref(), kept.origin.as_ref(), key)? {
+    if let Some(origin) = verify_if_later(offered.origin.as_ref(), kept.origin.as_ref(), key)? {
         let has_end = contains(writing, vault, origin.end).await?;
-        let is_barred = !has_end && is_abandoned(origin, own_head, &rollbacks);
-        let adoption = if is_barred { Adoption::Keep } else { Adoption::of(origin, own_head, has_end) };
+        let is_of_lost_commits = !has_end && is_abandoned(origin, own_head, &rollbacks);
+        let adoption =
+            if is_of_lost_commits { Adoption::Keep } else { Adoption::of(origin, own_head, has_end) };
         if adoption == Adoption::Skip {
             doubt_all_pieces(writing, vault, origin.end).await?;
         }
@@ -71,7 +69,8 @@ pub(super) async fn take(
     Ok(())
 }
 
-/// Frees the pieces that a finished snapshot has not stated again. Returns whether no piece is in doubt any more.
+/// Frees the pieces that a finished snapshot has not stated again; see [`doubt_all_pieces`]. Returns whether no piece
+/// is in doubt any more.
 pub(super) async fn resolve_doubts(
     writing: &mut SqliteConnection,
     vault: B256,
@@ -93,7 +92,7 @@ pub(super) async fn resolve_doubts(
 }
 
 /// The offered snapshot, if it is later than the kept one. It fails unless the vault has signed it.
-fn if_later(
+fn verify_if_later(
     offered: Option<&Signed<Snapshot>>,
     kept: Option<&Signed<Snapshot>>,
     key: &PublicKey,
@@ -103,6 +102,9 @@ fn if_later(
     Ok(offered.filter(|offered| kept.is_none_or(|kept| kept.base.number < offered.base.number)))
 }
 
+/// A holder that is so far behind that the commits it lacks are deleted everywhere skips to the origin. It then cannot
+/// know which pieces those commits have freed. So all its pieces are *in doubt* until the snapshot names them again.
+/// [`resolve_doubts`] frees the rest once the holder has the commit `until`.
 async fn doubt_all_pieces(
     writing: &mut SqliteConnection,
     vault: B256,
@@ -120,8 +122,13 @@ async fn doubt_all_pieces(
     Ok(())
 }
 
-/// Marks the pieces that were freed up to the `end` of the journal's first snapshot. Setting `is_freed` again has the
-/// schema's trigger free those that a lock has pinned.
+/// Sets `is_trimmed` on the pieces that were freed up to the `end` of the origin.
+///
+/// A lock on the vault *pins* freed pieces: it makes them live again in the table `pieces` (see `pins.rs`). Pieces with
+/// `is_trimmed` are exempt, since an indexer may not find them in the journal any more, and would not pay for them.
+///
+/// `is_freed` is set again to fire the SQL trigger `piece_freed`. That frees the row in `pieces`, and so ends a
+/// pin that exists already.
 async fn mark_trimmed(writing: &mut SqliteConnection, vault: B256, end: Head) -> Result<(), ServiceError> {
     sqlx::query("UPDATE named_pieces SET is_freed = 1, is_trimmed = 1 WHERE vault = ? AND freed_by <= ?")
         .bind(&vault[..])

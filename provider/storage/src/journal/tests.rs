@@ -78,7 +78,7 @@ impl Fixture {
 
     async fn take(&self, offered: Snapshots) -> Result<(), ServiceError> {
         let mut connection = self.database.acquire().await.unwrap();
-        snapshots::take(&mut connection, VAULT, &self.keys.signing.public(), offered).await
+        snapshots::adopt_and_trim(&mut connection, VAULT, &self.keys.signing.public(), offered).await
     }
 
     async fn pin(&self, freed_after: u64) {

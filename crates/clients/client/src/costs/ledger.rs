@@ -1,7 +1,7 @@
 //! The costs of a period by day and by what they were for, as they are collected.
 //!
 //! The `Ledger` here is a tally in memory, and has nothing to do with a payee's ledger in escrow. It has a page for
-//! each *subject* that the account pays for, such as a lease or a fund. `Service` means the kind of such a subject.
+//! each *subject* that the account pays for, such as a lease or a fund.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -14,6 +14,11 @@ use serde::Serialize;
 
 use super::day::Day;
 
+// Read this type as `CostKind`, its name in the JSON schema. It keeps the name `Service` because that is released. Only
+// the variant `Service::Service` is about a service that a tenant runs.
+//
+// A row of the report has two fields of this type. The field `kind` can have any variant. The older field `service`
+// shows `Service` as `Lease`, and `SpendingKey` as `Account`: see `Entry::coarse_service`.
 /// The kind of thing that was paid for. A row's `service` is never `service` or `spending_key`; only its `kind` is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -158,7 +163,8 @@ pub(super) struct Entry<'a> {
 }
 
 impl Entry<'_> {
-    /// The value of a row's `service`. Programs that read it know neither services nor spending keys.
+    /// The kind of cost for a row's field `service`. Programs that read this field do not know the variants `Service`
+    /// and `SpendingKey`, so those are mapped to variants that they know.
     pub(super) fn coarse_service(&self) -> Service {
         match (self.subject, self.label.service) {
             (Subject::Key(_), _) => Service::Account,

@@ -97,8 +97,8 @@ fn an_order_that_the_budget_shortens_still_pays_the_providers_gas() {
     let hourly = |text| iono_primitives::Rate::from_hourly(text).unwrap();
     let usual = UsualRate { rent: hourly("1"), gas: hourly("0.74"), full_seconds: 3_600 };
     let cost = |seconds: u32| usual.for_seconds(seconds).extension_cost(0, seconds.into(), 6, 200);
-    let price =
-        OrderPrice { fixed: U256::ZERO, full_seconds: 3_600, full_rent: cost(3_600) }.with_fixed_gas(usual);
+    let price = OrderPrice { fixed: U256::ZERO, full_seconds: 3_600, full_rent: cost(3_600) }
+        .with_gas_moved_to_fixed(usual);
     for seconds in MIN_PAID_SECONDS..=3_600 {
         assert!(cost(seconds) > U256::from(740_000), "{seconds} s");
         assert!(cost(seconds) <= price.max_cost(seconds), "{seconds} s");

@@ -204,6 +204,6 @@ impl Leases {
         for name in names {
             endpoints.route(workload.lease, name, &[], Service::new("", "").drain).await;
         }
-        try_join_all(existing.iter().filter(gone).map(|c| self.stop_and_discard(c, false))).await.map(drop)
+        try_join_all(existing.iter().filter(gone).map(|c| self.stop_and_discard(c))).await.map(drop)
     }
 }

@@ -1,4 +1,6 @@
 //! Leases whose data is missing, lost, or about to be copied.
+//!
+//! To *apply* a workload is to make the lease's containers match it: see [`iono_runtime::Runtime::apply`].
 
 use futures::future::try_join_all;
 use iono_primitives::LeaseId;
@@ -12,12 +14,14 @@ fn has_volume(workload: &Workload, kind: VolumeKind) -> bool {
     workload.services.iter().flat_map(|service| &service.volumes).any(|volume| volume.kind == kind)
 }
 
-/// Whether an apply may fetch an image, which is then listed in the data folder.
+/// Whether applying the workload may fetch an image. That needs the data folder, which has the list of fetched images.
 fn may_fetch(workload: &Workload, existing: &[Container]) -> bool {
-    let is_known = existing.iter().any(|container| container.manifest_hash == workload.manifest_hash);
+    let is_manifest_unchanged =
+        existing.iter().any(|container| container.manifest_hash == workload.manifest_hash);
     workload.services.iter().any(|service| {
         let has_image = existing.iter().any(|old| old.service == service.name && old.image == service.image);
-        service.pull != PullPolicy::Never && !(is_known && has_image)
+        let reuses_image = is_manifest_unchanged && has_image;
+        service.pull != PullPolicy::Never && !reuses_image
     })
 }
 
@@ -44,6 +48,8 @@ impl Leases {
     /// that after a crash the volumes still count as missing. See [`iono_runtime::Runtime::accept_loss`].
     pub(crate) async fn accept_loss(&self) -> Result<Vec<LeaseId>, RuntimeError> {
         let missing = self.volumes.missing(None).await?;
+        // The data folder has a marker file, whose absence means that its disk is missing. Writing the marker again
+        // accepts the folder as it is now.
         self.volumes.folder.mark()?;
         let leases = leases_of(&missing);
         for &lease in &leases {
@@ -51,7 +57,7 @@ impl Leases {
             self.manifests.remove(lease).await?;
             // Its other volumes may be whole, so their processes get the time to save.
             let containers = self.engine.containers(Some(lease)).await?;
-            try_join_all(containers.iter().map(|container| self.stop_and_discard(container, false))).await?;
+            try_join_all(containers.iter().map(|container| self.stop_and_discard(container))).await?;
             self.forget(lease);
         }
         for volume in &missing {
@@ -60,8 +66,8 @@ impl Leases {
         Ok(leases)
     }
 
-    /// Stops a lease's containers and unmounts its volumes, so that they can be copied. The next apply starts the
-    /// containers again. See [`iono_runtime::Runtime::detach`].
+    /// Stops a lease's containers and unmounts its volumes, so that they can be copied. Applying its workload
+    /// starts them again. See [`iono_runtime::Runtime::detach`].
     pub(crate) async fn detach(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         let _lock = self.lease_locks.lock(lease).await;
         let containers = self.engine.containers(Some(lease)).await?;
@@ -71,8 +77,8 @@ impl Leases {
     }
 
     async fn interrupt(&self, container: &Container) -> Result<(), RuntimeError> {
-        // A container that is meant to run to an end is removed, and the next apply creates it anew. If it were only
-        // stopped, its exit would count as the end of its work.
+        // A container that is meant to run to an end is removed, and applying the workload creates it anew. If it
+        // were only stopped, its exit would count as the end of its work.
         if container.restart != RestartPolicy::Always && !self.has_ended(container).await? {
             return self.remove_for_renewal(container).await;
         }

@@ -243,15 +243,18 @@ impl Leases {
         ignore_missing(stopped.map_err(|_| RuntimeError::Engine("a container does not stop".to_owned()))?)
     }
 
-    /// Stops a container, saves its last log lines, and removes it. `replaced` when a newer one takes its place.
-    pub(super) async fn stop_and_discard(&self, old: &Container, replaced: bool) -> Result<(), RuntimeError> {
+    /// Stops a container, saves its last log lines, and removes it.
+    pub(super) async fn stop_and_discard(&self, old: &Container) -> Result<(), RuntimeError> {
         self.stop_process(old).await?;
         self.logs.keep(old).await;
-        self.discard(old).await?;
-        if replaced {
-            let subject = Some((old.service.as_str(), old.replica));
-            self.events.log.emit(old.lease, subject, EventKind::Replaced, "replaced by a newer generation");
-        }
+        self.discard(old).await
+    }
+
+    /// Stops and discards a container whose place a newer one takes, and records that in the lease's events.
+    pub(super) async fn discard_replaced(&self, old: &Container) -> Result<(), RuntimeError> {
+        self.stop_and_discard(old).await?;
+        let subject = Some((old.service.as_str(), old.replica));
+        self.events.log.emit(old.lease, subject, EventKind::Replaced, "replaced by a newer generation");
         Ok(())
     }
 

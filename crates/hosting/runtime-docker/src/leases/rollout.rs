@@ -78,7 +78,7 @@ impl Leases {
         // The router holds requests until new replicas are ready.
         rollout.route(endpoints, &[]).await;
         for old in &rollout.old {
-            self.stop_and_discard(old, true).await?;
+            self.discard_replaced(old).await?;
         }
         self.start_all(rollout, addresses, endpoints).await
     }
@@ -130,7 +130,7 @@ impl Leases {
             serving = staying;
             rollout.route(endpoints, &[ready.clone(), ips(&serving)].concat()).await;
             for old in &leaving {
-                self.stop_and_discard(old, true).await?;
+                self.discard_replaced(old).await?;
                 addresses.lock().await.release(old.address);
                 removed.insert(old.id.clone());
             }
@@ -138,7 +138,7 @@ impl Leases {
         rollout.route(endpoints, &ready).await;
         // Surplus replicas, and those that were not ready.
         for old in rollout.old.iter().filter(|old| !removed.contains(&old.id)) {
-            self.stop_and_discard(old, true).await?;
+            self.discard_replaced(old).await?;
             addresses.lock().await.release(old.address);
         }
         Ok(())

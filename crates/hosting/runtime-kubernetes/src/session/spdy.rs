@@ -8,17 +8,38 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use flate2::{Compress, Compression, FlushCompress};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-const CONTROL: u16 = 0x8003;
+/// Size of the header of either kind of frame.
+const HEADER_BYTES: usize = 8;
+/// The bit of a header's first word that is set in a control frame.
+const CONTROL_BIT: u32 = 0x8000_0000;
+/// The frame's type in the first word of a control frame.
+const TYPE_MASK: u32 = 0xffff;
+/// A stream's ID has 31 bits.
+const STREAM_ID_MASK: u32 = 0x7fff_ffff;
+/// A header's second word has the payload's length in this many low bits, and the flags above them.
+const LENGTH_BITS: u32 = 24;
+const LENGTH_MASK: u32 = (1 << LENGTH_BITS) - 1;
+/// The first two bytes of a control frame: the control bit and version 3.
+const CONTROL_VERSION_3: u16 = 0x8003;
+/// A stream that we open belongs to no other stream.
+const NO_ASSOCIATED_STREAM: u32 = 0;
+/// The highest priority, and no slot of a client certificate.
+const PRIORITY_AND_SLOT: u16 = 0;
+/// Room for what zlib adds to a short header block. `compress_vec` fills a vector's capacity, and never grows it.
+const COMPRESSION_OVERHEAD_BYTES: usize = 64;
+
+// The types of control frames.
 const SYN_STREAM: u16 = 1;
 const RST_STREAM: u16 = 3;
 const PING: u16 = 6;
 const GOAWAY: u16 = 7;
+
 /// Flag of the last frame that a side sends on a stream.
 const FIN: u8 = 1;
 /// Maximum payload of a frame that we send, in bytes.
 pub(crate) const CHUNK: usize = 32 * 1024;
 /// Maximum payload of a frame that we receive, in bytes.
-const MAX_FRAME_BYTES: usize = 1 << 24;
+const MAX_FRAME_BYTES: usize = 1 << LENGTH_BITS;
 
 /// A received frame.
 #[derive(Debug, PartialEq, Eq)]
@@ -53,20 +74,20 @@ impl Encoder {
             plain.put_u32(u32::try_from(text.len()).unwrap_or(0));
             plain.put_slice(text.as_bytes());
         }
-        let mut block = Vec::with_capacity(plain.len() + 64);
+        let mut block = Vec::with_capacity(plain.len() + COMPRESSION_OVERHEAD_BYTES);
         self.compress.compress_vec(&plain, &mut block, FlushCompress::Sync).map_err(std::io::Error::other)?;
         let mut body = BytesMut::new();
         body.put_u32(stream);
-        body.put_u32(0);
-        body.put_u16(0);
+        body.put_u32(NO_ASSOCIATED_STREAM);
+        body.put_u16(PRIORITY_AND_SLOT);
         body.put_slice(&block);
         Ok(control(SYN_STREAM, &body))
     }
 }
 
 fn control(kind: u16, body: &[u8]) -> Bytes {
-    let mut frame = BytesMut::with_capacity(8 + body.len());
-    frame.put_u16(CONTROL);
+    let mut frame = BytesMut::with_capacity(HEADER_BYTES + body.len());
+    frame.put_u16(CONTROL_VERSION_3);
     frame.put_u16(kind);
     frame.put_u32(u32::try_from(body.len()).unwrap_or(0));
     frame.put_slice(body);
@@ -80,32 +101,40 @@ pub(crate) fn pong(id: &[u8]) -> Bytes {
 
 /// A data frame with at most [`CHUNK`] bytes; `fin` closes our side of the stream.
 pub(crate) fn data(stream: u32, bytes: &[u8], fin: bool) -> Bytes {
-    let mut frame = BytesMut::with_capacity(8 + bytes.len());
+    let flags = if fin { FIN } else { 0 };
+    let length = u32::try_from(bytes.len()).unwrap_or(0);
+    let mut frame = BytesMut::with_capacity(HEADER_BYTES + bytes.len());
     frame.put_u32(stream);
-    frame.put_u32(u32::try_from(bytes.len()).unwrap_or(0) | u32::from(if fin { FIN } else { 0 }) << 24);
+    frame.put_u32((u32::from(flags) << LENGTH_BITS) | length);
     frame.put_slice(bytes);
     frame.freeze()
 }
 
 /// Reads the next frame; `None` at the end of the connection.
 pub(crate) async fn read(reader: &mut (impl AsyncRead + Unpin)) -> std::io::Result<Option<Frame>> {
-    let mut head = [0; 8];
+    let mut head = [0; HEADER_BYTES];
     match reader.read_exact(&mut head).await {
         Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => return Ok(None),
         other => other?,
     };
     let mut head = &head[..];
-    let (first, second) = (head.get_u32(), head.get_u32());
-    let length = usize::try_from(second & 0x00ff_ffff).unwrap_or(MAX_FRAME_BYTES);
-    let fin = (second >> 24) & u32::from(FIN) != 0;
+    let stream_or_type = head.get_u32();
+    let flags_and_length = head.get_u32();
+    let length = usize::try_from(flags_and_length & LENGTH_MASK).unwrap_or(MAX_FRAME_BYTES);
+    let flags = flags_and_length >> LENGTH_BITS;
+    let fin = (flags & u32::from(FIN)) != 0;
     let mut body = vec![0; length];
     reader.read_exact(&mut body).await?;
     let mut body = Bytes::from(body);
-    if first & 0x8000_0000 == 0 {
-        return Ok(Some(Frame::Data { stream: first, bytes: body, fin }));
+    let is_data = (stream_or_type & CONTROL_BIT) == 0;
+    if is_data {
+        return Ok(Some(Frame::Data { stream: stream_or_type, bytes: body, fin }));
     }
-    Ok(Some(match u16::try_from(first & 0xffff).unwrap_or(0) {
-        RST_STREAM if body.len() >= 4 => Frame::Reset { stream: body.get_u32() & 0x7fff_ffff },
+    let kind = u16::try_from(stream_or_type & TYPE_MASK).unwrap_or(0);
+    Ok(Some(match kind {
+        RST_STREAM if body.len() >= size_of::<u32>() => {
+            Frame::Reset { stream: body.get_u32() & STREAM_ID_MASK }
+        }
         PING => Frame::Ping(body),
         GOAWAY => Frame::GoAway,
         _ => Frame::Other,

@@ -1,5 +1,10 @@
 //! Starts and resumes jobs. A job takes its budget from the server's spending limit while it runs, and gives back what
 //! it has not spent. A run lasts from one start or resumption until this process stops working on the job.
+//!
+//! The *limit* is the most that all requests to this server may spend together, and a *budget* is the most that one job
+//! may cost. Two guards track a budget. A [`Reservation`] takes the money from the limit, and returns it when dropped
+//! unless it was assigned to a job. A [`Holding`] moves no money: it tells waiting jobs that a running job has this
+//! amount and may give some back, and wakes them when dropped.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,16 +24,26 @@ use crate::operations::Operations;
 /// The number of ended runs whose events are kept for late readers.
 const KEPT_FEEDS: usize = 8;
 
+/// Whether a run has its budget from the limit.
+enum BudgetStatus {
+    /// The limit has too little, so the run waits for other jobs to give some back.
+    Waiting(Want),
+    /// The budget is taken from the limit.
+    Held { _holding: Holding },
+    /// The unspent part is back in the limit.
+    Settled,
+}
+
 /// One run of a job.
 struct Run {
     job: Job,
     mode: RunMode,
     /// The most that the job may cost with its earlier runs.
     budget: U256,
-    /// The run's part of the limit; `None` while it has taken nothing.
-    holding: Option<Holding>,
-    /// What the run may wait for, if the limit has too little.
-    awaited: Option<Want>,
+    budget_status: BudgetStatus,
+    /// Whether the run waits for more of the limit when it runs out of money. Only a request that names no budget and
+    /// sets `wait_for_limit` does.
+    may_wait_for_more: bool,
     feed: Feed,
     /// Keeps other jobs and copies from writing above the job's local paths while it runs.
     claim: Option<Claim>,
@@ -37,24 +52,30 @@ struct Run {
 impl Run {
     /// A run that has its budget, or needs none.
     fn funded(job: Job, mode: RunMode, budget: U256, holding: Holding, claim: Option<Claim>) -> Self {
-        Self { job, mode, budget, holding: Some(holding), awaited: None, feed: Feed::default(), claim }
+        let budget_status = BudgetStatus::Held { _holding: holding };
+        Self { job, mode, budget, budget_status, may_wait_for_more: false, feed: Feed::default(), claim }
     }
 }
 
 impl Operations {
     /// Creates a job, and returns while it runs.
     pub async fn start_job(self: &Arc<Self>, request: JobRequest) -> Result<JobView> {
-        let asked = request.budget.as_deref().map(|budget| self.token.parse(budget)).transpose()?;
-        let want = asked.map_or(Want::Rest { above: U256::ZERO }, Want::Budget);
+        let requested_budget =
+            request.budget.as_deref().map(|budget| self.token.parse(budget)).transpose()?;
+        let want = requested_budget.map_or(Want::Rest { above: U256::ZERO }, Want::Budget);
         let reservation = match funding::reserve(&self.limit, want) {
             Ok(reservation) => Some(reservation),
             Err(_) if request.wait_for_limit && self.job_queue.may_free(&self.limit, want) => None,
             Err(refusal) => return Err(refusal),
         };
-        let reserved = reservation.as_ref().map(Reservation::amount);
-        let holding = reserved.map(|amount| self.job_queue.hold(amount));
-        // A job that waits for the rest of the limit does not know yet how much that is.
-        let budget = reserved.or(asked).unwrap_or(self.limit.total());
+        let (budget, budget_status) = match &reservation {
+            Some(reservation) => {
+                let budget = reservation.amount();
+                (budget, BudgetStatus::Held { _holding: self.job_queue.hold(budget) })
+            }
+            // A job that waits for the rest of the limit does not know yet how much that is.
+            None => (requested_budget.unwrap_or(self.limit.total()), BudgetStatus::Waiting(want)),
+        };
         let feed = Feed::default();
         let own_folder = self.folder.join(format!("{:016x}", rand::random::<u64>()));
         let created = self.unless_stopped(self.create(&request, budget, &own_folder, &feed)).await;
@@ -66,8 +87,8 @@ impl Operations {
             reservation.assign(subject);
         }
         let mode = if request.detach { RunMode::Detach } else { RunMode::Finish };
-        let awaited = request.wait_for_limit.then_some(want);
-        Ok(self.run_in_background(Run { job, mode, budget, holding, awaited, feed, claim }))
+        let may_wait_for_more = request.wait_for_limit && requested_budget.is_none();
+        Ok(self.run_in_background(Run { job, mode, budget, budget_status, may_wait_for_more, feed, claim }))
     }
 
     /// Continues a job that no process runs, and returns while it runs. All that it has cost counts against the limit.
@@ -78,11 +99,12 @@ impl Operations {
         self.limit.require_token(&symbol, symbol == self.token.symbol)?;
 
         let subject = Subject::Job(job.id().to_owned());
-        let taken = self.limit.taken(&subject).unwrap_or_default();
-        // If another computer has given the job a budget, its copy here has none left, and extends no lease.
-        let budget_of_copy = job.spec().terms.budget.as_deref().filter(|_| job.status().is_from_elsewhere);
-        let (budget, reservation) =
-            self.reserve_further(request.budget.as_deref().or(budget_of_copy), taken)?;
+        let already_taken = self.limit.taken(&subject).unwrap_or_default();
+        // A job that another computer has started keeps the budget in its spec, and does not default to the rest of the
+        // limit. That budget is zero if the other computer has set one, so that this one spends nothing on top of it.
+        let default_budget = job.spec().terms.budget.as_deref().filter(|_| job.status().is_from_elsewhere);
+        let requested_budget = request.budget.as_deref().or(default_budget);
+        let (budget, reservation) = self.reserve_for_resume(requested_budget, already_taken)?;
         let holding = self.job_queue.hold(reservation.amount());
         reservation.assign(subject);
         let only_fetches = request.only_fetch || job.status().can_only_be_followed();
@@ -129,7 +151,8 @@ impl Operations {
         if let Some(options) = request.image_options(&self.local_access)? {
             Box::pin(options.apply(&client, &mut spec, &mut settings)).await?;
         }
-        // The machine grows with its card only while the job has no budget, so the default one is set afterwards.
+        // Choosing a GPU may also enlarge the machine to suit it, but only if the spec has no budget. So the budget
+        // that comes from the limit is written into the spec after this step.
         if let Some(choice) = gpu_choice {
             let min_memory = spec.size.memory.clone();
             Box::pin(choice.apply_to_job(&client, &mut spec)).await?;
@@ -141,14 +164,19 @@ impl Operations {
         Ok((Box::pin(self.store.create_with(&client, spec, settings)).await?, claim))
     }
 
-    /// The budget of a further run, and the part of it that is not taken from the limit yet.
-    fn reserve_further(&self, asked: Option<&str>, taken: U256) -> Result<(U256, Reservation<'_>)> {
-        let Some(asked) = asked else {
-            let rest = self.limit.reserve_rest()?;
-            return Ok((taken + rest.amount(), rest));
+    /// Returns the budget of a resumed job, and reserves the part that earlier runs have not taken from the limit.
+    fn reserve_for_resume(
+        &self,
+        requested_budget: Option<&str>,
+        already_taken: U256,
+    ) -> Result<(U256, Reservation<'_>)> {
+        let Some(requested_budget) = requested_budget else {
+            let reservation = self.limit.reserve_rest()?;
+            return Ok((already_taken + reservation.amount(), reservation));
         };
-        let budget = self.token.parse(asked)?;
-        Ok((budget, self.limit.reserve(budget.saturating_sub(taken))?))
+        let budget = self.token.parse(requested_budget)?;
+        let reservation = self.limit.reserve(budget.saturating_sub(already_taken))?;
+        Ok((budget, reservation))
     }
 
     /// Claims the paths of a saved job, and refuses those that a request could not name. A job of `iono run` may have
@@ -210,36 +238,42 @@ impl Operations {
     async fn run_within_limit(&self, run: &mut Run) -> Result<()> {
         let subject = Subject::Job(run.job.id().to_owned());
         loop {
-            if let (None, Some(want)) = (&run.holding, run.awaited) {
+            if let BudgetStatus::Waiting(want) = run.budget_status {
                 let Some((reservation, holding)) = self.wait_for_limit(run, want).await? else {
                     return Ok(());
                 };
                 reservation.assign(subject.clone());
                 run.budget = self.limit.taken(&subject).unwrap_or_default();
-                run.holding = Some(holding);
+                run.budget_status = BudgetStatus::Held { _holding: holding };
             }
             let ran = Box::pin(self.run_once(run)).await;
             let cost = run.job.summary().cost.units;
             self.limit.settle(&subject, cost);
-            run.holding = None;
+            // This drops the holding, which wakes the jobs that wait.
+            run.budget_status = BudgetStatus::Settled;
 
-            // Only a job that has no budget of its own, may wait, and has run out of money tries again. It waits for
-            // more of the limit than the unspent amount that has just proved too small.
             let error = match ran {
-                Err(error)
-                    if error.kind == ErrorKind::Funds && matches!(run.awaited, Some(Want::Rest { .. })) =>
-                {
-                    error
-                }
+                Err(error) if error.kind == ErrorKind::Funds && run.may_wait_for_more => error,
                 ran => return ran,
             };
-            let more = Want::Rest { above: run.budget.saturating_sub(cost) };
-            if !self.job_queue.may_free(&self.limit, more) && funding::reserve(&self.limit, more).is_err() {
+            // The job has run out of money, so it needs more than the amount that it was left with.
+            let unspent = run.budget.saturating_sub(cost);
+            let want = Want::Rest { above: unspent };
+            if !self.is_within_reach(want) {
                 let note = "without --budget, a job has what is left of the limit";
                 return Err(Error { message: format!("{error}; {note}"), ..error });
             }
-            run.awaited = Some(more);
+            run.budget_status = BudgetStatus::Waiting(want);
         }
+    }
+
+    /// Whether running jobs may give back what a job wants, or the limit has it now.
+    fn is_within_reach(&self, want: Want) -> bool {
+        if self.job_queue.may_free(&self.limit, want) {
+            return true;
+        }
+        // This is only a probe: the reservation is dropped at once, which returns its money.
+        funding::reserve(&self.limit, want).is_ok()
     }
 
     /// Waits until the limit has what a job wants, and reserves it. Returns `None` if the job is stopped meanwhile.
