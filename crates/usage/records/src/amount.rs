@@ -19,6 +19,17 @@ pub type TokenUnits = U256;
 /// The chain's amounts are a `U256` in the token's smallest unit, and do not mix with this type.
 /// [`FundState::units`](crate::FundState::units) and [`FundState::precise`](crate::FundState::precise) convert between
 /// the two. The operators wrap around like those of `U256`, so an amount that a peer claims needs the saturating forms.
+///
+/// ```
+/// # use iono_records::{PreciseAmount, TokenUnits};
+/// let rent = PreciseAmount::ZERO + PreciseAmount::ZERO;
+/// let voucher = TokenUnits::ZERO + TokenUnits::ZERO;
+/// ```
+///
+/// ```compile_fail
+/// # use iono_records::{PreciseAmount, TokenUnits};
+/// let mixed = PreciseAmount::ZERO + TokenUnits::ZERO;
+/// ```
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PreciseAmount(U256);
