@@ -13,7 +13,7 @@ use crate::output::Report;
 
 /// What the argument stands for.
 enum Target {
-    Lease(Lease),
+    Lease(Box<Lease>),
     #[cfg(feature = "services")]
     Service(Named),
 }
@@ -53,7 +53,7 @@ pub(super) async fn shell(context: &Context, args: &Shell) -> Result<Report> {
 /// Finds the lease that an argument names. A service stands for its main replica.
 async fn find_one_lease(context: &Context, text: &str) -> Result<Lease> {
     match find(context, text).await? {
-        Target::Lease(lease) => Ok(lease),
+        Target::Lease(lease) => Ok(*lease),
         #[cfg(feature = "services")]
         Target::Service(service) => super::service::main_replica(context, &service).await,
     }
@@ -67,7 +67,7 @@ async fn find(context: &Context, text: &str) -> Result<Target> {
     if means_service(context, text, found.as_ref().ok()).await? {
         return Ok(Target::Service(Named { name: text.to_owned(), wallet: None }));
     }
-    found.map(Target::Lease)
+    Ok(Target::Lease(Box::new(found?)))
 }
 
 #[cfg(feature = "services")]

@@ -27,8 +27,9 @@ pub struct TransactorBuilder {
     on_event: EventHandler,
 }
 
-impl TransactorBuilder {
-    pub(crate) fn new(rpc: Vec<Url>, book: AddressBook) -> Self {
+impl Transactor {
+    /// A builder for the market of an address book. Each RPC replaces another that fails.
+    pub fn builder(rpc: impl IntoIterator<Item = Url>, book: AddressBook) -> TransactorBuilder {
         let settings = Settings {
             cache: None,
             account: None,
@@ -37,9 +38,11 @@ impl TransactorBuilder {
             dry_run: false,
             public_only: false,
         };
-        Self { rpc, book, settings, on_event: Arc::new(drop) }
+        TransactorBuilder { rpc: rpc.into_iter().collect(), book, settings, on_event: Arc::new(drop) }
     }
+}
 
+impl TransactorBuilder {
     /// The addresses of the market's contracts.
     pub fn book(&self) -> &AddressBook {
         &self.book

@@ -7,15 +7,12 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use alloy::providers::Provider as _;
-use iono_bindings::AddressBook;
 use iono_error::{Error, ErrorKind, Result};
 use iono_reader::chain::Chain;
 use iono_reader::token::{Token, Tokens};
 use tokio::sync::{Mutex, MutexGuard};
-use url::Url;
 
 use crate::account::{Account, AccountSource};
-use crate::builder::TransactorBuilder;
 use crate::event::{AccountEvent, EventHandler};
 use crate::key_folder::{KeyFolder, Shared};
 use crate::paymaster::Journal;
@@ -35,7 +32,7 @@ pub struct Transactor {
     refuses_repeated_orders: bool,
 }
 
-/// What a [`TransactorBuilder`] has set. Its methods explain each field.
+/// What a `TransactorBuilder` has set. Its methods explain each field.
 pub(crate) struct Settings {
     pub(crate) cache: Option<PathBuf>,
     pub(crate) account: Option<Arc<dyn AccountSource>>,
@@ -54,11 +51,6 @@ pub struct FundsLock<'a> {
 }
 
 impl Transactor {
-    /// A builder for the market of an address book. Each RPC replaces another that fails.
-    pub fn builder(rpc: impl IntoIterator<Item = Url>, book: AddressBook) -> TransactorBuilder {
-        TransactorBuilder::new(rpc.into_iter().collect(), book)
-    }
-
     pub(crate) fn new(chain: Chain, settings: Settings, on_event: EventHandler) -> Self {
         Self {
             chain: Arc::new(chain),

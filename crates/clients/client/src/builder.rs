@@ -23,12 +23,15 @@ pub struct ClientBuilder {
     on_event: EventHandler,
 }
 
-impl ClientBuilder {
-    pub(crate) fn new(rpc: impl IntoIterator<Item = Url>, book: AddressBook) -> Self {
+impl Client {
+    /// A builder for the market of an address book. Each RPC replaces another that fails.
+    pub fn builder(rpc: impl IntoIterator<Item = Url>, book: AddressBook) -> ClientBuilder {
         let settings = Settings { store: Box::<MemoryStore>::default(), wallet: None };
-        Self { transactor: Transactor::builder(rpc, book), settings, on_event: Arc::new(drop) }
+        ClientBuilder { transactor: Transactor::builder(rpc, book), settings, on_event: Arc::new(drop) }
     }
+}
 
+impl ClientBuilder {
     pub(crate) fn book(&self) -> &AddressBook {
         self.transactor.book()
     }

@@ -8,13 +8,10 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-use iono_bindings::AddressBook;
 use iono_error::{ErrorKind, Result};
 use iono_transactor::{AccountEvent, Transactor};
 use tokio::sync::Mutex;
-use url::Url;
 
-use crate::builder::ClientBuilder;
 use crate::docker::RecentExports;
 use crate::event::Event;
 use crate::inspected_images::InspectedImages;
@@ -52,7 +49,7 @@ pub struct Client {
     pub(crate) restorer: Option<Arc<dyn Restorer>>,
 }
 
-/// What a [`ClientBuilder`] has set for renting. Its methods explain each field.
+/// What a `ClientBuilder` has set for renting. Its methods explain each field.
 pub(crate) struct Settings {
     pub(crate) store: Box<dyn Store>,
     pub(crate) wallet: Option<u64>,
@@ -65,11 +62,6 @@ pub(crate) fn passing_on_to(handler: &EventHandler) -> impl Fn(AccountEvent) + S
 }
 
 impl Client {
-    /// A builder for the market of an address book. Each RPC replaces another that fails.
-    pub fn builder(rpc: impl IntoIterator<Item = Url>, book: AddressBook) -> ClientBuilder {
-        ClientBuilder::new(rpc, book)
-    }
-
     pub(crate) fn new(transactor: Transactor, settings: Settings, on_event: EventHandler) -> Self {
         Self {
             transactor,

@@ -33,7 +33,7 @@ const GROUPS: [(&str, &[&str]); 16] = [
     ("dev", &["base", "chain", "market", "slark", "devnet"]),
 ];
 
-pub(crate) fn read_manifest(folder: &Path) -> toml::Table {
+fn read_manifest(folder: &Path) -> toml::Table {
     toml::from_str(&std::fs::read_to_string(folder.join("Cargo.toml")).unwrap()).unwrap()
 }
 
@@ -43,7 +43,7 @@ fn group_of(folder: &str) -> Option<&str> {
 }
 
 /// The folders of the workspace's packages on which a package depends, apart from those that only its tests use.
-pub(crate) fn own_dependencies(root: &Path, package: &str) -> Vec<String> {
+fn own_dependencies(root: &Path, package: &str) -> Vec<String> {
     let workspace = read_manifest(root);
     let manifest = read_manifest(&root.join(package));
     let Some(dependencies) = manifest.get("dependencies") else { return Vec::new() };
