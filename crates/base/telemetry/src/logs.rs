@@ -6,8 +6,9 @@ use std::sync::OnceLock;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use opentelemetry_sdk::trace::SdkTracer;
 use serde::{Deserialize, Serialize};
-use tracing::Subscriber;
+use tracing::{Level, Metadata, Subscriber};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
@@ -84,5 +85,13 @@ where
     S: Subscriber + for<'span> LookupSpan<'span> + Send + Sync + 'static,
 {
     let export = tracer.map(|tracer| tracing_opentelemetry::layer::<S>().with_tracer(tracer));
-    log.with(export).try_init()
+    log.with(export).with(filter_fn(keeps_secrets)).try_init()
+}
+
+/// Whether a line may be logged at all. The client of Docker logs each request below the level `info`, with the
+/// environment of a tenant's container. No configured filter can leave that out, since one that selects a lease's span
+/// selects the lines of all libraries within it.
+fn keeps_secrets(line: &Metadata<'_>) -> bool {
+    let is_detail = matches!(*line.level(), Level::DEBUG | Level::TRACE);
+    !(is_detail && line.target().starts_with("bollard"))
 }

@@ -38,6 +38,7 @@ async fn daemon() {
         let work = async {
             tokio::task::yield_now().await;
             tracing::debug!("settled");
+            tracing::debug!(target: "bollard::docker", "Env: PASSWORD={PASSWORD}");
         };
         work.instrument(tracing::info_span!("lease", id)).await;
     }
@@ -139,6 +140,15 @@ async fn a_wrong_url_stops_the_start_and_says_what_to_write() {
         let (has_succeeded, log) = run_daemon(json!({ "otlp_endpoint": endpoint }), 1).await;
         assert!(!has_succeeded, "{endpoint}");
         assert!(log.contains("write for example `http://127.0.0.1:4318`"), "{log}");
+        assert!(!log.contains(PASSWORD), "{log}");
+    }
+}
+
+#[tokio::test]
+async fn no_filter_shows_the_requests_to_docker() {
+    for filter in ["trace", "info,[lease{id=34}]=debug"] {
+        let (has_succeeded, log) = run_daemon(json!({ "filter": filter }), 1).await;
+        assert!(has_succeeded && log.contains("settled"), "{log}");
         assert!(!log.contains(PASSWORD), "{log}");
     }
 }
