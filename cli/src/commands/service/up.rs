@@ -15,6 +15,8 @@ use crate::output::Report;
 pub(super) async fn run(context: &Context, args: &Up) -> Result<Report> {
     // A wrong name is reported without a chain.
     context.folder_of(&args.name)?;
+    // The controller would refuse this only after the money has moved.
+    iono_controller::span_export::check_endpoint()?;
     let request = request::from_arguments(context, args).await?;
     // This decrypts the key. A missing or wrong passphrase fails here, before anything is paid.
     context.signer().await?;

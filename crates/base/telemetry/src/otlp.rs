@@ -54,6 +54,11 @@ impl fmt::Debug for OtlpEndpoint {
 }
 
 impl OtlpEndpoint {
+    /// Fails if the URL is malformed, as the start of an export would.
+    pub fn check(&self) -> Result<(), TelemetryError> {
+        self.traces_url().map(drop)
+    }
+
     /// The URL to which spans are posted. An endpoint without a path gets [`TRACES_PATH`].
     fn traces_url(&self) -> Result<Url, TelemetryError> {
         let mut url = Url::parse(&self.0).map_err(|error| TelemetryError::OtlpEndpoint(error.to_string()))?;

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_telemetry::{OtlpEndpoint, Shutdown};
 
 /// The environment variable with the URL of an OpenTelemetry collector.
@@ -18,6 +19,12 @@ pub fn endpoint() -> Option<OtlpEndpoint> {
     let url = std::env::var_os(OTLP_VARIABLE).filter(|url| !url.is_empty())?;
     // Any text is taken here. The start of the export refuses one that is no URL.
     Some(url.to_string_lossy().into_owned().into())
+}
+
+/// Fails if the environment names a collector by a malformed URL.
+pub fn check_endpoint() -> Result<()> {
+    let Some(endpoint) = endpoint() else { return Ok(()) };
+    endpoint.check().or_fail(ErrorKind::Setup, format_args!("cannot use {OTLP_VARIABLE}"))
 }
 
 /// Begins the shutdown of a process that exports spans, and sends the pending ones. It does nothing in any other.

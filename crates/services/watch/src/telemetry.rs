@@ -6,8 +6,9 @@ use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_controller::span_export;
 use iono_telemetry::{Health, Shutdown, TelemetryConfig};
 
-/// Selects the watcher's own spans. The filter applies to stderr too, where the client's lines would be noise.
-const OWN_SPANS: &str = "iono_watch=info";
+/// Selects the watcher's own spans, and the warning that their export fails. The filter applies to stderr too, where
+/// the client's lines would be noise.
+const OWN_SPANS: &str = "iono_watch=info,iono_telemetry=warn";
 
 /// Whether a watcher that serves metrics at this address, if any, sets up the log of its process. It does so for
 /// metrics and for the export of spans, and its program must then not have set one up.
@@ -25,6 +26,7 @@ pub(crate) async fn start(
     if !sets_up_log(metrics_address) {
         return Ok(());
     }
+    span_export::check_endpoint()?;
     let otlp_endpoint = span_export::endpoint();
     let (filter, failure) = match otlp_endpoint {
         Some(_) => (OWN_SPANS, "cannot export spans"),
