@@ -25,26 +25,13 @@ pub struct CardInfo {
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub(crate) enum Request {
     /// Chooses the connection's card by its number among those that the program sees.
-    Select {
-        version: u8,
-        card: u32,
-    },
+    Select { version: u8, card: u32 },
     /// Fills its memory for the puzzle that [`crate::Puzzle::of_card`] makes of these values.
-    Fill {
-        seed: Digest,
-        card: u32,
-        card_memory_mib: u64,
-    },
+    Fill { seed: Digest, card: u32, card_memory_mib: u64 },
     /// Has the card work on a phase for `millis` milliseconds. The reply is its commitment to the results.
-    Work {
-        phase: Phase,
-        nonce: Digest,
-        millis: u32,
-    },
+    Work { phase: Phase, nonce: Digest, millis: u32 },
     /// Asks for the results that the nonce samples from both commitments, with their proofs.
-    Open {
-        nonce: Digest,
-    },
+    Open { nonce: Digest },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
