@@ -86,7 +86,8 @@ pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) 
 
 /// Settles and cashes out if it is time.
 async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError> {
-    let (config, now) = (node.config(), Timestamp::now());
+    let config = node.config();
+    let now = Timestamp::now();
     let stored = node.store.document(SCHEDULE_KEY.0, SCHEDULE_KEY.1).await?;
     // The intervals start with the first run, so that a new provider does not begin with a transaction.
     let fresh = LastRuns { settled: now, cashed_out: now };

@@ -106,7 +106,8 @@ impl LeaseTransactor for HotKeyTransactor {
                 mined
             }
             LeaseAction::Refund { from, to } => {
-                let (from, to) = (from.as_secs(), to.as_secs());
+                let from = from.as_secs();
+                let to = to.as_secs();
                 let call =
                     ILeaseBook::refundDowntimeCall { lease: id, from: U256::from(from), to: U256::from(to) };
                 let mined = self.send(&format!("refund:{lease}:{from}:{to}"), call).await?;

@@ -64,7 +64,8 @@ pub struct FeesCollected {
 
 /// Pays out a ledger in a token, or in the default one.
 pub async fn cash_out(transactor: &Transactor, payee: Payee, token: Option<&str>) -> Result<CashedOut> {
-    let (chain, tokens) = (transactor.chain(), transactor.tokens().await?);
+    let chain = transactor.chain();
+    let tokens = transactor.tokens().await?;
     let token = transactor.pick_token(&tokens, token)?;
     let (number, name) = match payee {
         Payee::Account(account) => (payee_of(account), account.to_string()),
@@ -88,7 +89,8 @@ pub async fn cash_out(transactor: &Transactor, payee: Payee, token: Option<&str>
 
 /// Moves the fees from the providers' ledgers to the foundation's, and pays them out.
 pub async fn collect_fees(transactor: &Transactor, token: Option<&str>) -> Result<FeesCollected> {
-    let (chain, tokens) = (transactor.chain(), transactor.tokens().await?);
+    let chain = transactor.chain();
+    let tokens = transactor.tokens().await?;
     let token = transactor.pick_token(&tokens, token)?;
     let sender = transactor.sender().await?;
     let foundation = chain.escrow().foundation().call().await.or_call("cannot read who earns the fees")?;

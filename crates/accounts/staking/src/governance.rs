@@ -215,7 +215,8 @@ impl Governance {
     /// The staking pools in which the account has shares, encoded as the `params` from which the governor counts its
     /// votes.
     async fn pools(&self) -> Result<Bytes> {
-        let (chain, account) = (self.transactor.chain(), self.transactor.address().await?);
+        let chain = self.transactor.chain();
+        let account = self.transactor.address().await?;
         let held = StakingPools::of_providers(chain).shares_of(chain, account).await?;
         Ok(Vec::from_iter(held.into_iter().map(|(pool, _)| pool)).abi_encode().into())
     }

@@ -147,7 +147,8 @@ impl Licenses {
 
     /// Buys licenses of a tier, unless one costs more than `max_price` whole tokens.
     pub async fn buy(&self, tier: u8, count: u32, max_price: Option<&str>) -> Result<Bought> {
-        let (chain, contract) = (self.transactor.chain(), &self.contract);
+        let chain = self.transactor.chain();
+        let contract = &self.contract;
         let sale = contract.saleOf(U256::from(tier)).call().await.or_call("cannot read what is for sale")?;
         if sale.left < count {
             let message = format!("{} licenses of tier {tier} are for sale, not {count}", sale.left);

@@ -97,7 +97,8 @@ pub struct StakeWithdrawn {
 
 /// What the account has staked with providers, and what is unbonding.
 pub async fn stakes(transactor: &Transactor) -> Result<Stakes> {
-    let (chain, account) = (transactor.chain(), transactor.address().await?);
+    let chain = transactor.chain();
+    let account = transactor.address().await?;
     let pools = StakingPools::of_providers(chain);
     let held = pools.shares_of(chain, account).await?;
     let calls =
@@ -108,7 +109,8 @@ pub async fn stakes(transactor: &Transactor) -> Result<Stakes> {
         tokens: tokens.into(),
         shares: shares.to_string(),
     });
-    let (stakes, unbonding) = (stakes.collect(), pools.unbonding_requests(chain, account).await?);
+    let stakes = stakes.collect();
+    let unbonding = pools.unbonding_requests(chain, account).await?;
     Ok(Stakes { account, stakes, unbonding })
 }
 
@@ -204,7 +206,9 @@ impl Staking {
 
     /// Withdraws one request, or all that have unbonded.
     pub async fn withdraw(&self, request: Option<u64>) -> Result<StakeWithdrawn> {
-        let (chain, pools, sender) = (self.transactor.chain(), &self.pools, self.transactor.sender().await?);
+        let chain = self.transactor.chain();
+        let pools = &self.pools;
+        let sender = self.transactor.sender().await?;
         let requests = pools.withdrawable_requests(chain, sender.address(), request).await?;
         if requests.is_empty() {
             return Err(Error::new(ErrorKind::NotFound, "nothing has unbonded yet")
@@ -223,7 +227,8 @@ impl Staking {
 
     /// The number of the account's shares that are worth `amount`, or all of them.
     async fn own_shares(&self, holder: u32, amount: AmountOrAll<'_>) -> Result<U256> {
-        let (pools, account) = (&self.pools, self.transactor.address().await?);
+        let pools = &self.pools;
+        let account = self.transactor.address().await?;
         let pool = (pools.pool)(holder);
         let have = pools.staking.sharesOf(U256::from(holder), account).call().await;
         let have = have.or_call("cannot read your stake")?;

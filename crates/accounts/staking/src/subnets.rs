@@ -138,7 +138,8 @@ impl Subnets {
 
     /// A provider's subnet.
     pub async fn get(&self, provider: u32) -> Result<Subnet> {
-        let (contract, number) = (registry(self.transactor.chain())?, U256::from(provider));
+        let contract = registry(self.transactor.chain())?;
+        let number = U256::from(provider);
         let terms = contract.termsOf(number).call().await;
         let terms = terms.or_call(&format!("cannot read the subnet of provider {provider}"))?;
         let next =
@@ -206,7 +207,8 @@ impl Subnets {
 
     /// The proposals of a provider's subnet, the oldest first.
     pub async fn proposals(&self, provider: u32) -> Result<Vec<SubnetProposal>> {
-        let (contract, (_, now)) = (&self.governor()?, self.transactor.chain().head().await?);
+        let contract = &self.governor()?;
+        let (_, now) = self.transactor.chain().head().await?;
         let count: u64 =
             contract.proposalCount().call().await.or_call("cannot count the proposals")?.saturating_to();
         let all = stream::iter(1..=count).map(|id| async move {

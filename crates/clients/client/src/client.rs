@@ -158,7 +158,8 @@ impl Client {
 
     /// The stored deployments of this market, oldest first.
     pub(crate) async fn records(&self) -> Result<Vec<DeploymentRecord>> {
-        let (book, mut records) = (&self.chain().book, self.store().deployments().await?);
+        let book = &self.chain().book;
+        let mut records = self.store().deployments().await?;
         records.retain(|record| record.chain_id == book.chain_id && record.order_book == book.order_book);
         records.sort_by_key(|record| record.created);
         Ok(records)

@@ -126,7 +126,8 @@ impl Leases {
                 let lease = self.get(e.lease)?;
                 lease.words.settled_to = e.settledTo.saturating_to();
                 lease.down.retain(|end| *end > time_of(e.settledTo));
-                let (provider, token) = (lease.provider(), lease.token());
+                let provider = lease.provider();
+                let token = lease.token();
                 let unit = U256::from(10_u64.pow(18_u32.saturating_sub(lease.words.decimals.into())));
                 self.activity.entry(provider).or_default().fees +=
                     self.prices.in_spon(token, e.fee.saturating_mul(unit));

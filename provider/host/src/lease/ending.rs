@@ -114,7 +114,8 @@ mod tests {
 
     #[test]
     fn volumes_of_short_leases_are_kept_as_long_as_they_ran() {
-        let (hour, day) = (Duration::from_hours(1), days(1));
+        let hour = Duration::from_hours(1);
+        let day = days(1);
         assert_eq!(
             [secs(300), 5 * hour, 100 * hour].map(|ran| retention(day, ran)),
             [hour, 5 * hour, 24 * hour]

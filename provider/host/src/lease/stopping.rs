@@ -93,7 +93,8 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
     // Work out for how long the persistent volumes are kept.
     let stopped_at = facts.words.billed_until().min(facts.words.end());
     let ran = stopped_at.saturating_duration_since(facts.start());
-    let (offered, mib) = (node.config().leases.keep_volumes.whole(), persistent_mib(facts));
+    let offered = node.config().leases.keep_volumes.whole();
+    let mib = persistent_mib(facts);
     let runs_once = manifest.as_ref().is_some_and(|sent| sent.manifest().runs_once());
     // In these cases the tenant cannot know when to fetch its volumes.
     let is_unforeseen = runs_once || outlast_close || lease.abuse.is_cut();

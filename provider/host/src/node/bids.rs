@@ -35,7 +35,8 @@ impl HostNode {
         let skew = host_now.abs_diff(view.head.time());
         let most = self.config().bidding.max_clock_skew.0;
         if skew > most {
-            let (skew, most) = (skew.as_secs(), most.as_secs());
+            let skew = skew.as_secs();
+            let most = most.as_secs();
             return Some(format!(
                 "clocks: this machine and the chain are {skew} s apart, {most} s at most are safe"
             ));
