@@ -1,6 +1,6 @@
 //! Solves puzzles for the gateway of a light node, which checks that the machine has what it offers (SP-34), or has it
-//! prove a part of its own task. Each connection is one check: its first request asks to solve a puzzle, the next ones are questions about the solution.
-//! The program in the challenge's container answers all of them.
+//! prove a part of its own task. Each connection is one check: its first request asks to solve a puzzle, the next ones
+//! are questions about the solution. The program in the challenge's container answers all of them.
 
 use std::time::Duration;
 
@@ -99,13 +99,7 @@ async fn answer(
 /// Removes the check's container. A restart of the engine ends a check and makes the first attempts fail, and the
 /// container would then hold its memory until the next check.
 async fn remove_container(runtime: &dyn Runtime) -> Result<(), RuntimeError> {
-    let mut retries = REMOVAL_RETRY.start();
-    loop {
-        let removed = runtime.remove(LeaseId(SLOT)).await;
-        if removed.is_ok() || !retries.wait().await {
-            return removed;
-        }
-    }
+    REMOVAL_RETRY.retry(|| runtime.remove(LeaseId(SLOT)), |_| true).await
 }
 
 /// Checks a light node through a connection to its [`serve`].
