@@ -192,8 +192,8 @@ fn report_ready(container: &Container, events: &Events, text: String) {
     }
 }
 
-/// Waits until a container is ready, or has completed its work. Fails if it keeps exiting or is stopped, if its time
-/// `ready_within` is over, or if its lease is being removed.
+/// Waits until a container is ready, or has completed its work. Fails if it keeps exiting, if it is stopped or
+/// removed, if its time `ready_within` is over, or if its lease is being removed.
 pub(super) async fn wait_ready(
     container: &Container,
     engine: &Engine,
@@ -231,9 +231,7 @@ pub(super) async fn wait_ready(
             ExitOutcome::Failed(reason) => return Err(not_ready(reason)),
         }
         if last_state_check.elapsed() >= STATE_CHECK_INTERVAL {
-            if is_stopped(engine, container).await? {
-                return Err(not_ready("somebody stopped it; it is started with the next try".to_owned()));
-            }
+            require_alive(service, present_state(engine, container).await?)?;
             last_state_check = Instant::now();
         }
         if timed_out {
@@ -244,9 +242,23 @@ pub(super) async fn wait_ready(
     }
 }
 
-/// Whether a container ended and the engine will not restart it.
-async fn is_stopped(engine: &Engine, container: &Container) -> Result<bool, RuntimeError> {
+/// The state that the engine has for a container now; `None` if the container is gone.
+async fn present_state(engine: &Engine, container: &Container) -> Result<Option<State>, RuntimeError> {
     let all = engine.containers(Some(container.lease)).await?;
-    let now = all.iter().find(|now| now.id == container.id);
-    Ok(now.is_none_or(|now| matches!(now.state, State::EXITED | State::DEAD)))
+    Ok(all.iter().find(|listed| listed.id == container.id).map(|listed| listed.state))
+}
+
+/// Fails if the engine will not run a container of this service again. The kind of the error decides who pays. A
+/// tenant's process can make its container stay stopped, but only the provider's side can remove a container.
+fn require_alive(service: &str, state: Option<State>) -> Result<(), RuntimeError> {
+    match state {
+        None | Some(State::REMOVING) => Err(RuntimeError::NotFound(format!(
+            "a container of `{service}`, which was removed on the provider's machine; the next try makes it again"
+        ))),
+        Some(State::EXITED | State::DEAD) => Err(RuntimeError::NotReady {
+            service: service.to_owned(),
+            reason: "somebody stopped it; it is started with the next try".to_owned(),
+        }),
+        Some(_) => Ok(()),
+    }
 }

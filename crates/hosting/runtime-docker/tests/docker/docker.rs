@@ -141,6 +141,26 @@ async fn apply_does_not_wait_for_a_stopped_container() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_container_that_is_removed_while_it_starts_is_not_blamed_on_the_tenant() {
+    let docker = Docker::new();
+    with_lease(&docker, async |lease| {
+        let mut service = web(IMAGE);
+        service.command = ["/bin/sleep", "1000"].map(str::to_owned).to_vec();
+        service.ready_within = UNREACHED_READY_TIMEOUT;
+        let desired = workload(lease, "1", service);
+        let runtime = docker.runtime();
+        let remove = async {
+            let container = running_container(lease).await;
+            output("docker", &["rm", "-f", &container]);
+        };
+        let (applied, ()) = tokio::join!(runtime.apply(&desired, &NoEndpointUpdater), remove);
+        assert_matches!(applied, Err(RuntimeError::NotFound(_)));
+        runtime.apply(&workload(lease, "2", web(IMAGE)), &NoEndpointUpdater).await.unwrap();
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_network_that_someone_removed_is_made_again() {
     let docker = Docker::new();
     with_lease(&docker, async |lease| {
