@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 
 use iono_database::LogQuery;
 
-use super::{Follower, RECHECK_SLACK, Update, to_update};
+use super::Follower;
+use super::reading::RECHECK_SLACK;
+use super::update::{Update, to_update};
 use crate::block_scale::STANDARD_BLOCK_TIME;
 use crate::error::FollowError;
 use crate::header::BlockHeader;

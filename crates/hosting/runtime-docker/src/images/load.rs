@@ -12,7 +12,8 @@ use std::time::Instant;
 use iono_primitives::LeaseId;
 use iono_runtime::{EventKind, RuntimeError, Service};
 
-use super::{DISK_CHECK_INTERVAL, Image, Images, PullFailure, Room, disk_full};
+use super::room::{DISK_CHECK_INTERVAL, PullFailure, Room, disk_full};
+use super::{Image, Images};
 use crate::oversized_images::{Content, Oversize};
 use crate::uploaded::Upload;
 

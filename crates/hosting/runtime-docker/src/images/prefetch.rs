@@ -2,7 +2,8 @@
 
 use iono_runtime::{RuntimeError, Service};
 
-use super::{Images, Purpose, Room, disk_full};
+use super::room::{Room, disk_full};
+use super::{Images, Purpose};
 
 impl Images {
     /// See [`iono_runtime::Runtime::prefetch_image`]. The image is pulled as for a tenant without a login, so that every
