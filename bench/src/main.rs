@@ -230,7 +230,7 @@ async fn main() -> Result<ExitCode> {
     let mut report = figure::Report::default();
     for part in parts {
         eprintln!("measuring: {}", part.name());
-        let figures = part.measure(args.shrink).await.with_context(|| part.name())?;
+        let figures = Box::pin(part.measure(args.shrink)).await.with_context(|| part.name())?;
         // Results are saved after each part, in case a later part is interrupted.
         results.record(&out, &part.name(), figures.clone())?;
         if args.out.is_none() {

@@ -100,9 +100,9 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         #[cfg(feature = "jobs")]
         Command::Jobs(args) => jobs::run(context, args).await,
         #[cfg(feature = "storage")]
-        Command::Storage(args) => storage::run(context, *args).await,
+        Command::Storage(args) => Box::pin(storage::run(context, *args)).await,
         #[cfg(feature = "storage")]
-        Command::Snapshot(args) => Box::pin(snapshot::run(context, *args)).await,
+        Command::Snapshot(args) => snapshot::run(context, *args).await,
         #[cfg(feature = "functions")]
         Command::Fn(args) => functions::run(context, *args).await,
         #[cfg(feature = "functions")]

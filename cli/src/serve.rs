@@ -125,7 +125,7 @@ pub(crate) async fn serve_until_signal(
         () = until_terminal_is_closed(), if has_terminal() => Ok(()),
     };
     context.output.note("closing temporary leases and those of running jobs; other leases continue");
-    let failures = Box::pin(operations.end()).await;
+    let failures = operations.end().await;
     failures.iter().for_each(|failure| context.output.report_failure(failure));
     served?;
     Ok(Report::streamed(failures.first().map_or(0, |failure| failure.kind as u8)))

@@ -26,7 +26,7 @@ pub(crate) async fn run(global: Global, program: Program, from: Address, output:
     }
     let global = Global { dry_run: true, ..global };
     let context = Context::for_account(global, Arc::new(AbsentKey(from)), output.clone())?;
-    let result = Box::pin(commands::run(&context, command)).await;
+    let result = commands::run(&context, command).await;
     output.end_progress();
     let Err(Error { plan: Some(plan), .. }) = result else { return result };
 

@@ -58,9 +58,9 @@ impl AllRoles {
         let gateway =
             ProviderPlan { extra: light_node::gateway_config(tunnel), ..ProviderPlan::new("gateway") };
         let gateway = network.provider(gateway).await?;
-        let light_node = network.setting_up(join_light_node(network, &gateway, tunnel)).await?;
-        network.setting_up(network.sell_licenses(1)).await?;
-        let slark = network.setting_up(network.slark_node("slark")).await?;
+        let light_node = network.setting_up(Box::pin(join_light_node(network, &gateway, tunnel))).await?;
+        network.setting_up(Box::pin(network.sell_licenses(1))).await?;
+        let slark = network.setting_up(Box::pin(network.slark_node("slark"))).await?;
         let keeper_key = network.fresh_key();
         let matchmaker = network.configure_daemon(Program::Matchmaker, "matchmaker", &keeper_key).await?;
         let traffic = network.setting_up(Traffic::prepare(network)).await?;

@@ -61,7 +61,7 @@ impl FunctionNetwork {
     /// # Errors
     /// When a part does not start.
     pub async fn start(network: Network, providers: usize) -> Result<Self> {
-        Box::pin(Self::start_with(network, providers, String::new())).await
+        Self::start_with(network, providers, String::new()).await
     }
 
     /// The same with providers that ask nothing for gas.
@@ -70,7 +70,7 @@ impl FunctionNetwork {
     /// When a part does not start.
     pub async fn start_with_free_gas(network: Network, providers: usize) -> Result<Self> {
         let settings = format!("native_price = {FUNCTIONS_NATIVE_PRICE}\n");
-        Box::pin(Self::start_with(network, providers, settings)).await
+        Self::start_with(network, providers, settings).await
     }
 
     async fn start_with(mut network: Network, providers: usize, provider_settings: String) -> Result<Self> {
@@ -91,7 +91,7 @@ impl FunctionNetwork {
             _server: server,
         };
         for _ in 0..providers {
-            this.add_provider().await?;
+            Box::pin(this.add_provider()).await?;
         }
         Ok(this)
     }

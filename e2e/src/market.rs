@@ -32,7 +32,7 @@ impl Market {
     /// # Errors
     /// When a part does not start.
     pub async fn open() -> Result<Self> {
-        Self::open_on(Network::start().await?, ProviderPlan::new("fair")).await
+        Box::pin(Self::open_on(Network::start().await?, ProviderPlan::new("fair"))).await
     }
 
     /// A market on a network with changed settings, and with the given provider.

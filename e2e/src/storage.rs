@@ -54,7 +54,7 @@ impl StorageNetwork {
     /// # Errors
     /// When a daemon does not start.
     pub async fn start(network: Network, holders: u32, silence: u64) -> Result<Self> {
-        let mut storage = Self::without_holders(network, silence).await?;
+        let mut storage = Box::pin(Self::without_holders(network, silence)).await?;
         for id in 1..=holders {
             let holder = storage.init_holder(id).await?;
             let listing = Listing::start(&storage.network, &holder.endpoint).await?;
@@ -71,12 +71,12 @@ impl StorageNetwork {
     /// # Errors
     /// When a daemon does not start.
     pub async fn with_providers(network: Network, holders: u32, silence: u64) -> Result<Self> {
-        let mut storage = Self::without_holders(network, silence).await?;
+        let mut storage = Box::pin(Self::without_holders(network, silence)).await?;
         for id in 1..=holders {
             let holder = storage.init_holder(id).await?;
             let extra = format!("[services]\nstorage = '{}'", holder.endpoint);
             let plan = ProviderPlan { extra, ..ProviderPlan::new(&format!("provider-{id}")) };
-            let provider = storage.network.running_provider(plan).await?;
+            let provider = Box::pin(storage.network.running_provider(plan)).await?;
             ensure!(provider.id == id, "the network has other providers");
             storage.providers.push(provider);
             storage.holders.push(holder);

@@ -57,7 +57,7 @@ impl Running {
 
 pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     let client = context.client().await?;
-    unless_interrupted(context, client, deploy(context, client, args)).await
+    unless_interrupted(context, client, Box::pin(deploy(context, client, args))).await
 }
 
 /// Awaits `work`. If SIGINT or SIGTERM comes first, drops it and reports the orders and leases that it leaves behind.
@@ -121,7 +121,7 @@ async fn read_manifest(context: &Context, args: &Deploy) -> Result<Manifest> {
         manifest = manifest.named(name);
     }
     #[cfg(feature = "storage")]
-    let manifest = Box::pin(super::snapshot::origin::apply(context, &args.origin, manifest)).await?;
+    let manifest = super::snapshot::origin::apply(context, &args.origin, manifest).await?;
     if let Some(name) = manifest.parse()?.name {
         lease_name::warn_if_running(context, &name).await?;
     }

@@ -35,7 +35,7 @@ pub(crate) async fn run(context: &Context, args: Jobs) -> Result<Report> {
         JobsCommand::List { local: false } => Ok(view::list(&find::all(context).await)),
         JobsCommand::Logs { id, task } => logs(context, &id.job, task).await,
         JobsCommand::Show(JobId { job }) => show(context, &job).await,
-        JobsCommand::Stop(JobId { job }) => Box::pin(stop(context, &job)).await,
+        JobsCommand::Stop(JobId { job }) => stop(context, &job).await,
         JobsCommand::Cancel(JobId { job }) => {
             let job = store.take_over(&find::id(context, &job).await?).await?;
             let was_detached = job.summary().state == JobState::Detached;
@@ -88,7 +88,7 @@ async fn stop(context: &Context, id: &str) -> Result<Report> {
 
 async fn logs(context: &Context, id_or_name: &str, task: u32) -> Result<Report> {
     let job = find::id(context, id_or_name).await?;
-    let log = context.home.jobs().log(&job, task, context.client()).await?;
+    let log = Box::pin(context.home.jobs().log(&job, task, context.client())).await?;
     context.output.end_progress();
     if context.output.json {
         let document = serde_json::json!({ "job": job, "task": task, "log": String::from_utf8_lossy(&log) });

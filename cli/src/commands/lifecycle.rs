@@ -66,7 +66,7 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
         Some(seconds) if !args.no_renew => seconds,
         _ => return end_renewal(&lease).await,
     };
-    Box::pin(lease.check_more_time_is_served()).await?;
+    lease.check_more_time_is_served().await?;
     let extended = match &args.max_rate {
         Some(max_rate) => lease.extend_at_most(seconds, max_rate).await?,
         None => lease.extend(seconds).await?,
@@ -84,7 +84,7 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
 }
 
 async fn start_renewal(lease: &Lease, plan: &RenewalPlan, period_seconds: Option<u32>) -> Result<Report> {
-    let status = Box::pin(lease.start_renewal(plan, period_seconds)).await?;
+    let status = lease.start_renewal(plan, period_seconds).await?;
     let text = format!("lease {} renews {}", lease.id(), renewal::describe(&status));
     Ok(Report::new(&RenewalChanged { lease: lease.id(), renewal: Some(status) }, text))
 }
@@ -105,7 +105,7 @@ pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
     context.home.jobs().check_close(name)?;
     let closed = lease_name::find(context, name).await?.close().await?;
     note_unspent_renewals(context, &[closed.wallet]).await;
-    let whole_price = Box::pin(whole_price_of(context.client().await?, &[&closed])).await;
+    let whole_price = whole_price_of(context.client().await?, &[&closed]).await;
     let mut text = describe_closed(&closed);
     if let Some(price) = &whole_price {
         text += &format!("\nin all, it cost {price}");
@@ -164,7 +164,7 @@ async fn close_all(context: &Context) -> Result<Report> {
 
     let mut lines: Vec<String> =
         endings.iter().map(|ending| describe_ending(ending, context.global.dry_run)).collect();
-    if let Some(price) = Box::pin(whole_price_of(client, &closed)).await {
+    if let Some(price) = whole_price_of(client, &closed).await {
         lines.push(format!("in all, the closed leases cost {price}"));
     }
     let failure = endings.iter().find_map(|ending| ending.error.as_ref());

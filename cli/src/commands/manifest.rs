@@ -46,7 +46,7 @@ pub(crate) async fn run(context: &Context, args: &Manifest) -> Result<Report> {
 /// Checks a manifest. Findings are the result of the check, so they go to stdout.
 async fn check(context: &Context, file: &Path, strict: bool) -> Result<Report> {
     let manifest = iono_client::Manifest::from_file(file)?.strict(strict);
-    let check = manifest.check(async { context.client().await.cloned() }).await;
+    let check = Box::pin(manifest.check(async { context.client().await.cloned() })).await;
     let kind = manifest.kind();
     let mut text = match &check.summary {
         Some(summary) => describe(kind, &check, summary, context.output.verbose),

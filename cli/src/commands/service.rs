@@ -31,15 +31,15 @@ struct ServiceList {
 
 pub(super) async fn run(context: &Context, args: Service) -> Result<Report> {
     match args {
-        Service::Up(args) => Box::pin(up::run(context, &args)).await,
+        Service::Up(args) => up::run(context, &args).await,
         Service::Ls { all, wallet } => list(context, all, wallet).await,
         Service::Status(args) => status(context, &args).await,
         Service::Ack(args) => changes::acknowledge(context, &args).await,
         Service::Logs(args) => logs::run(context, &args).await,
         Service::Scale(args) => changes::scale(context, &args).await,
-        Service::Down { service, no_snapshot } => Box::pin(down(context, &service, no_snapshot)).await,
-        Service::Move(args) => Box::pin(relocate::run(context, args)).await,
-        Service::Run(args) => Box::pin(run_controller(context, args)).await,
+        Service::Down { service, no_snapshot } => down(context, &service, no_snapshot).await,
+        Service::Move(args) => relocate::run(context, args).await,
+        Service::Run(args) => run_controller(context, args).await,
         Service::ApiKey(args) => changes::api_key(context, args).await,
     }
 }
@@ -153,6 +153,6 @@ async fn run_controller(context: &Context, args: Run) -> Result<Report> {
         serve_only: args.serve_only,
         behind_proxy: args.in_lease,
     };
-    iono_controller::run(folder, options).await?;
+    Box::pin(iono_controller::run(folder, options)).await?;
     Ok(Report::streamed(0))
 }

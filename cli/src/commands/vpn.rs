@@ -30,7 +30,7 @@ const SHOWN_PORT_RANGES: usize = 4;
 const PROFILE_FILE_MODE: u32 = 0o600;
 
 pub(crate) async fn run(context: &Context, args: Vpn) -> Result<Report> {
-    let client = Box::pin(connect(context, &args.command)).await.map_err(mention_tunnel)?;
+    let client = connect(context, &args.command).await.map_err(mention_tunnel)?;
     let vpn = context.vpn(client);
     let chosen_pass = || vpn.find(args.pass.as_deref());
     Ok(match args.command {

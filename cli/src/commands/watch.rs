@@ -36,12 +36,12 @@ pub(super) async fn run(context: &Context, args: &Watch) -> Result<Report> {
     if args.once {
         let progress = output.progress();
         progress.wait("looking at leases, jobs, spending keys, services, vaults and functions");
-        let outcome = Box::pin(watcher.run_once(&connect)).await?;
+        let outcome = watcher.run_once(&connect).await?;
         drop(progress);
         return report_once(output, outcome);
     }
     output.note(&format!("watching {address}; Ctrl-C ends it"));
-    Box::pin(watcher.run(&connect, args.metrics, |outcome| show_troubles(output, outcome))).await?;
+    watcher.run(&connect, args.metrics, |outcome| show_troubles(output, outcome)).await?;
     Ok(Report::streamed(0))
 }
 

@@ -58,7 +58,7 @@ pub async fn run(archive: &Path) -> Result<()> {
     let anvil = std::mem::replace(&mut former.anvil, Anvil::start().await?);
     let next = Network::from_devnet(Devnet::with_book(anvil, book).await?)?;
     let mut markets = Markets { tenant: former.user("user")?, former, next };
-    let moved = Box::pin(markets.move_all()).await;
+    let moved = markets.move_all().await;
     moved.with_context(|| markets.former.logs())
 }
 

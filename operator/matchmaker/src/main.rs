@@ -68,7 +68,7 @@ async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
             return report.outcome();
         }
         Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
-        Command::Run { .. } => run::run(options.settings()?).await?,
+        Command::Run { .. } => Box::pin(run::run(options.settings()?)).await?,
         Command::Status => options.print(&status::read(&options.settings()?).await?)?,
         Command::Check => return options.check(check::run).await,
         Command::Completions { shell } => {

@@ -91,7 +91,7 @@ impl TriggerWatcher {
         loop {
             let head = version.context.feed.head();
             if head != searched_at && !sources.is_empty() && search.can_find_more(head) {
-                Box::pin(search.advance(sources, head)).await;
+                search.advance(sources, head).await;
                 searched_at = head;
             }
             // Take out the calls that have ended or are overdue.
@@ -99,7 +99,7 @@ impl TriggerWatcher {
             if version.state().has_started() {
                 self.compare_with_peers(definition, sources).await;
                 let timing = self.timing(definition, sources);
-                Box::pin(self.start_due(&timing, search.is_behind_reorg(head))).await;
+                self.start_due(&timing, search.is_behind_reorg(head)).await;
             }
             // An ended firing stays in the queue for as long as a search could find it again.
             self.queue.lock().forget_ended(head.number, self.margins());

@@ -87,10 +87,10 @@ struct Details<'a> {
 pub(super) async fn show(context: &Context, function: &Function) -> Result<Report> {
     let summary = function.summary().await?;
     let life = function.life().await?;
-    let findings = Box::pin(function.findings_from(&summary, &life)).await?;
+    let findings = function.findings_from(&summary, &life).await?;
     findings.iter().for_each(|finding| context.output.warn(&finding.to_string()));
     let pledged_providers = function.pledged_providers(summary.version).await?;
-    let backlog = Box::pin(function.backlog()).await?;
+    let backlog = function.backlog().await?;
     let interface = function.interface().await?;
     Ok(details(&Details {
         function: &summary,

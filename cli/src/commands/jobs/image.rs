@@ -22,7 +22,7 @@ pub(super) async fn apply(
     let mut options = ImageOptions::default();
     options.build = dockerfile(args);
     options.platform.clone_from(&args.platform);
-    Box::pin(options.apply(client, spec, settings)).await
+    options.apply(client, spec, settings).await
 }
 
 fn password() -> Result<String> {

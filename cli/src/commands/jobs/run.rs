@@ -75,7 +75,7 @@ async fn run_job(context: &Context, mut spec: JobSpec, args: &Run) -> Result<Rep
     super::image::apply(&client, &args.own_image, &mut spec, &mut settings).await?;
     if let Some(choice) = gpu_choice(args) {
         let minimum_size = spec.size.clone();
-        Box::pin(choice.apply_to_job(&ordering_client(&client, args), &mut spec)).await?;
+        choice.apply_to_job(&ordering_client(&client, args), &mut spec).await?;
         announce_machine(context, &choice, &minimum_size, &spec.size);
     }
     let mode = if args.detach { RunMode::Detach } else { RunMode::Finish };
@@ -95,10 +95,10 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
     let client = context.client().await?;
     if let Some(choice) = gpu_choice(args) {
         let minimum_size = service.size.clone();
-        Box::pin(choice.apply_to_service(&ordering_client(client, args), &mut service)).await?;
+        choice.apply_to_service(&ordering_client(client, args), &mut service).await?;
         announce_machine(context, &choice, &minimum_size, &service.size);
     }
-    deploy::unless_interrupted(context, client, start_service(context, client, service, args)).await
+    deploy::unless_interrupted(context, client, Box::pin(start_service(context, client, service, args))).await
 }
 
 fn refuse_options_of_jobs(args: &Run) -> Result<()> {

@@ -33,7 +33,7 @@ pub(super) async fn run(context: &Context, args: &Up) -> Result<Report> {
         exit_status =
             waiting::until_settled(context, installed.control(), &installed.description, &args.waiting).await;
     }
-    let started = Box::pin(installed.started()).await?;
+    let started = installed.started().await?;
     Ok(Report { status: exit_status, ..report(context, &started) })
 }
 

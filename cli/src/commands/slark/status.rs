@@ -19,7 +19,7 @@ use crate::output::{Report, format_pairs, format_percent, table};
 const UNKNOWN: &str = "–";
 
 pub(super) async fn operators(context: &Context) -> Result<Report> {
-    let all = slark::operators(context.client().await?).await?;
+    let all = Box::pin(slark::operators(context.client().await?)).await?;
     if all.operators.is_empty() {
         context.output.note("nobody runs a Slark node: providers are not challenged");
         return Ok(Report::new(&all, ""));
@@ -45,7 +45,7 @@ fn operator_row(operator: &OperatorSummary) -> Vec<String> {
 }
 
 pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
-    let status = slark::status(context.client().await?, number).await?;
+    let status = Box::pin(slark::status(context.client().await?, number)).await?;
     let secrets = match status.secrets_from_era {
         Some(era) => format!("committed from era {era} on"),
         None => "none: the node, or its owner by `iono slark anchor`, has to commit to some".to_owned(),

@@ -43,7 +43,7 @@ pub(crate) async fn restoring(context: &Context, client: &Client, args: &Deploy)
     }
     let mut vaults = BTreeMap::new();
     for name in names {
-        vaults.insert(name.clone(), Box::pin(open_named(context, name)).await);
+        vaults.insert(name.clone(), open_named(context, name).await);
     }
     Ok(client.restoring_with(Arc::new(FromVaults {
         client: client.clone(),
@@ -60,7 +60,7 @@ pub(crate) async fn apply(context: &Context, args: &args::Origin, manifest: Mani
         return Ok(manifest);
     };
     let origin = Origin { snapshot, vault: args.vault.clone() };
-    origin.write_into(manifest, open_named(context, args.vault.clone())).await
+    Box::pin(origin.write_into(manifest, open_named(context, args.vault.clone()))).await
 }
 
 impl FromVaults {

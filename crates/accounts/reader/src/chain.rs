@@ -100,7 +100,8 @@ impl Chain {
     /// fails; without an HTTP URL, the first URL that answers is used.
     /// The book gets the stages that governance has added since it was written.
     pub async fn connect(urls: &[Url], book: AddressBook) -> Result<Self> {
-        let mut chain = Self::open(urls, book).await?;
+        // The box keeps a handshake's state out of every future that connects at its first use.
+        let mut chain = Box::pin(Self::open(urls, book)).await?;
         let added = chain.book.add_installed_stages(&chain.rpc).await;
         added.or_fail(ErrorKind::Rpc, "cannot look for the market's stages")?;
         Ok(chain)

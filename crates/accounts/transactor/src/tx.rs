@@ -174,6 +174,7 @@ impl Sender {
     pub async fn execute(&self, step: &Step, offered: &mut Option<Nonce>) -> Result<StepReceipt> {
         let gas_limit = self.gas_limit(step, &self.request(step)).await?;
         if self.chain.book.paymaster.is_some() && self.account.local_key().is_some() {
+            // The box keeps the state of a user operation out of every future that sends a step.
             return Box::pin(self.execute_either_way(step, gas_limit, offered)).await;
         }
         let sent = self.submit(step, self.request(step).with_gas_limit(gas_limit)).await?;

@@ -83,9 +83,9 @@ impl Client {
         keys::label(&keys, &mut ledger).await?;
         funds::add(&funds, paid_by_funds, &window, &mut ledger).await?;
         calls::add(&payer, &window, &mut ledger).await?;
-        let signers = Box::pin(keys::signers(&payer, &keys, &window)).await?;
+        let signers = keys::signers(&payer, &keys, &window).await?;
         let purposes = gas::Purposes { window: &window, funds: &funds, keys: &keys, signers: &signers };
-        Box::pin(gas::add(self, &payer, &purposes, &mut ledger)).await?;
+        gas::add(self, &payer, &purposes, &mut ledger).await?;
         Ok(Costs { ledger, rates: self.dollar_rates().await?, by_kind: false })
     }
 }

@@ -176,7 +176,8 @@ impl Lease {
         words: LeaseWords,
         permission: Permission,
     ) -> Result<RemoteLease> {
-        let remote = RemoteLease::open_with(&self.client, self.id, words, permission).await?;
+        // The box keeps the state of opening a connection out of every future that asks a provider.
+        let remote = Box::pin(RemoteLease::open_with(&self.client, self.id, words, permission)).await?;
         let LeaseWords { fizz, provider, .. } = remote.words;
         if fizz != 0 && permission == Permission::Write && !self.has_warned.swap(true, Ordering::Relaxed) {
             self.client.emit(Event::OnLightNode { fizz, provider });

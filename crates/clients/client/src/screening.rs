@@ -133,7 +133,7 @@ async fn marked(client: &Client) -> Result<BTreeMap<u32, Objection>> {
     // A quote needs no account.
     if !marks.is_empty() && client.address().await.is_ok() {
         let providers: Vec<u32> = marks.into_keys().collect();
-        let own = Box::pin(client.marked_providers(&providers)).await?;
+        let own = client.marked_providers(&providers).await?;
         objections.extend(own.into_iter().map(|id| (id, Objection::OwnMark)));
     }
     Ok(objections)

@@ -153,7 +153,7 @@ impl<'a> Saver<'a> {
         let mut reported_kind = None;
         loop {
             let start = SystemTime::now();
-            let failure = Box::pin(self.save_snapshot()).await.err();
+            let failure = self.save_snapshot().await.err();
             let pause = self.checkpoint.pause_after(failure.as_ref().map(|error| error.kind));
             // A failure of the first saving is reported only if the command causes it: the task may have only just
             // begun, or have ended, which the worker reports.

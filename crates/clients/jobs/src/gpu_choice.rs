@@ -264,7 +264,7 @@ fn with_any_gpu(size: &Size) -> Size {
 
 async fn card_filter(client: &Client, manifest: &Manifest) -> Result<CardFilter> {
     validate(manifest)?;
-    Box::pin(client.card_filter(manifest)).await
+    client.card_filter(manifest).await
 }
 
 /// Only the resources of this manifest count, so its image and its mount are placeholders.

@@ -44,7 +44,7 @@ impl ImageOptions {
     /// If nobody takes an upload, or Docker can neither pull nor find the image, its name stays: a provider may have it.
     async fn take_from_docker(&self, client: &Client, spec: &JobSpec, reason: String) -> Result<String> {
         let image = spec.image.as_str();
-        if Box::pin(bidders_refuse_uploads(client, spec)).await? {
+        if bidders_refuse_uploads(client, spec).await? {
             client.emit(Event::ImageNotUploaded { image: image.to_owned(), reason });
             return Ok(image.to_owned());
         }

@@ -9,9 +9,6 @@
 //! ```no_run
 #![doc = include_str!("../examples/run_job.rs")]
 //! ```
-//!
-//! Large futures are boxed where they are awaited. Without optimisation each caller would have copies of them on its
-//! stack, which overflows.
 
 // What a job is, and its files.
 mod cost_names;

@@ -45,7 +45,7 @@ impl Offer {
         let options = OrderOptions { needs: spec.needs(), ..order_options(&spec.terms, &context.token) };
         let offer = match spec.terms.max_rate {
             Some(_) => Self::quote_at_rate(context, &manifest, options, None).await?,
-            None => Box::pin(Self::by_price_lists(context, &manifest, options)).await?,
+            None => Self::by_price_lists(context, &manifest, options).await?,
         };
         context.emit(JobEvent::Quoted {
             job: context.job.id().to_owned(),

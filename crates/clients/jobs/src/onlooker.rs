@@ -52,7 +52,7 @@ impl JobStore {
                 JobState::Running => tokio::time::sleep(FILE_INTERVAL).await,
                 JobState::Detached if job.spec.array.is_none() => {
                     job.check_client(client).await?;
-                    let may_have_more = Box::pin(onlooker.ask_nodes(&status)).await?;
+                    let may_have_more = onlooker.ask_nodes(&status).await?;
                     if !may_have_more {
                         return self.status_at_end(&job.id, client).await;
                     }
@@ -186,7 +186,7 @@ impl WatchedNode {
         let has_lease_ended = billing::is_running(client, self.lease.id()).await == Ok(false);
         if has_lease_ended {
             let ended_at = *self.lease_ended_at.get_or_insert_with(Instant::now);
-            match Box::pin(self.read_kept_logs(job, output)).await {
+            match self.read_kept_logs(job, output).await {
                 Ok(()) => return Ok(true),
                 Err(error) if ended_at.elapsed() > ENDING_TIMEOUT => return Err(error),
                 Err(_) => {}

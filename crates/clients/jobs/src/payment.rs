@@ -47,7 +47,7 @@ pub(crate) async fn announce_deadlines(context: &Context, index: usize, deployed
     // far lower, and nobody will extend this lease later. So the missing time is bought now.
     if is_paid_once && paid_seconds < full_seconds {
         let missing_seconds = full_seconds - paid_seconds;
-        let added = Box::pin(extend(context, &context.job.rental(index), lease, missing_seconds)).await;
+        let added = extend(context, &context.job.rental(index), lease, missing_seconds).await;
         paid_seconds += added.unwrap_or(0);
     }
     // A job that renews tells its deadline later, once the provider is authorised to renew.
@@ -92,7 +92,7 @@ pub(crate) async fn keep_paid(context: &Context, index: usize) {
         }
         let Some(lease) = rental.order else { return };
         let next_check_in = match rental.renews_until {
-            Some(_) => Box::pin(renewal::watch(context, &rental, lease)).await,
+            Some(_) => renewal::watch(context, &rental, lease).await,
             None => extend_if_due(context, &rental, lease).await,
         };
         let pause = match next_check_in {

@@ -41,7 +41,7 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
     let spec = &labelled_spec(job.description())?;
     let manifest = manifest(spec, context.settings(), &job.rental_name(index))?;
     if context.settings().renews {
-        options.wallet = Some(Box::pin(renewal::wallet(context)).await?);
+        options.wallet = Some(renewal::wallet(context).await?);
     }
     // A job with several leases names a provider in each order. Auctions would all go to the same best provider, or
     // leave all providers bidding for the first one.
@@ -77,7 +77,7 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
         rate: deployed.rate_per_hour.clone(),
     });
     payment::announce_deadlines(context, index, &deployed).await?;
-    upload_inputs(context, index, &lease, provider).await?;
+    Box::pin(upload_inputs(context, index, &lease, provider)).await?;
     job.update_rental(index, |rental| rental.is_ready = true)
 }
 
@@ -148,7 +148,7 @@ async fn pay_during_upload(context: &Context, index: usize) -> Infallible {
         tokio::time::sleep(MATCH_CHECK_INTERVAL).await;
         let Some(lease) = context.job.rental(index).order else { continue };
         if billing::is_running(&context.client, lease).await == Ok(true) {
-            Box::pin(payment::keep_paid(context, index)).await;
+            payment::keep_paid(context, index).await;
         }
     }
 }
@@ -220,7 +220,7 @@ async fn step_towards_end(
 ) -> Result<Option<Bill>> {
     // Before the workload has run, a re-org may have changed the order's number, so only the record finds it.
     if let Some(record) = record.filter(|record| !record.done) {
-        match Box::pin(client.end_deployment(record)).await? {
+        match client.end_deployment(record).await? {
             Some(Unfinished::Unmined) => return Ok(None),
             Some(state) => *order = state.order(),
             None => {}

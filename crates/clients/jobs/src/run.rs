@@ -45,7 +45,7 @@ impl Job {
         // A dry run ends with an error that carries its planned transactions. That is no failure.
         let failure = ran.clone().err().filter(|error| error.plan.is_none());
         self.set_last_error(failure);
-        Box::pin(self.note_gas(client)).await;
+        self.note_gas(client).await;
         ran
     }
 
@@ -161,7 +161,7 @@ impl Job {
     pub async fn cancel(&self, client: &Client) -> Result<()> {
         self.description().check_client(client).await?;
         self.close_leases(client, &[]).await?;
-        Box::pin(self.note_gas(client)).await;
+        self.note_gas(client).await;
         checkpoint_transfer::deliver(self).await.map(drop)
     }
 

@@ -89,7 +89,7 @@ impl Scheduler {
     pub(crate) async fn run(&mut self) -> Result<()> {
         self.take_over_rentals();
         while let Err(failure) = self.run_tasks().await {
-            Box::pin(self.wait_for_room(failure)).await?;
+            self.wait_for_room(failure).await?;
         }
         Ok(())
     }
@@ -323,7 +323,7 @@ impl Scheduler {
         let context = Arc::clone(&self.context);
         self.fleet.task_started(worker.index, worker.provider);
         self.steps.spawn(async move {
-            let mut outcome = Box::pin(worker.run(&context, attempt)).await;
+            let mut outcome = worker.run(&context, attempt).await;
             let lease = worker.lease_id();
             if let Ok(ended) = &outcome
                 && ended_elsewhere::stops_job(&context, lease, ended).await

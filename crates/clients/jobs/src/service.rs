@@ -273,7 +273,7 @@ impl Service {
             .hint("leave out --idle, and limit the time with --duration"));
         }
         let manifest = Manifest::from_text(self.text()?).named(&self.lease_name);
-        let deployed = Box::pin(self.deploy(client, &manifest)).await?;
+        let deployed = self.deploy(client, &manifest).await?;
         let lease = deployed.lease.to_string();
         Ok(StartedService {
             url: deployed.urls.first().map(|lease_url| self.page_url(lease_url)),
@@ -296,7 +296,7 @@ impl Service {
                 Err(failure) => failure,
                 Ok(workload) => {
                     let mut rental = keeper.rental(workload);
-                    match Box::pin(rental.run(|_| Ok(()))).await {
+                    match rental.run(|_| Ok(())).await {
                         Ok(deployed) => return Ok(deployed),
                         Err(failure) if has_cost_nothing(client, rental.record()).await => failure,
                         // A lease has cost a fee, so another one could exceed the budget.

@@ -278,7 +278,7 @@ async fn complete_and_check(
     deadlines::check(spec, settings)?;
     spec.place_buckets(folder);
     settings.named_image.get_or_insert_with(|| spec.image.clone());
-    Box::pin(crate::image::settle(client, spec, settings)).await?;
+    crate::image::settle(client, spec, settings).await?;
     spec.check()?;
     outputs::check(spec)?;
     if let Some(checkpoint) = &settings.checkpoint {

@@ -91,7 +91,12 @@ pub fn start_again() -> anyhow::Error {
 
 /// The body of a daemon's `main`: installs the TLS provider and runs the program. An error is printed, and makes the
 /// exit code 1.
-pub async fn run(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
+pub fn run(program: impl Future<Output = Result<ExitCode>>) -> impl Future<Output = ExitCode> {
+    // The future of a whole program is large, and each function that passes it on would have a copy.
+    run_and_report(Box::pin(program))
+}
+
+async fn run_and_report(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
     let outcome = match rustls::crypto::aws_lc_rs::default_provider().install_default() {
         Ok(()) => program.await,
         Err(_) => Err(anyhow!("a TLS provider is installed already")),

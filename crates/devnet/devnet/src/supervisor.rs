@@ -39,7 +39,8 @@ pub(crate) async fn run(folder: &Folder, stop: &CancellationToken) -> Result<()>
 async fn supervise(folder: &Folder, status: &StatusFile, stop: &CancellationToken) -> Result<()> {
     let request: Request = required(json_file::read(&folder.request())?)?;
     status.update(|status| status.answer.request = Some(request.id));
-    let Some(started) = stop.run_until_cancelled(start_chain(folder, status, &request)).await else {
+    let Some(started) = stop.run_until_cancelled(Box::pin(start_chain(folder, status, &request))).await
+    else {
         return Ok(());
     };
     let Started { mut anvil, miner, mut market } = started?;

@@ -352,7 +352,7 @@ impl Function {
             return Err(Error::new(ErrorKind::Refused, "the budget has its notice, and takes no calls")
                 .hint("finish `iono fn close` first"));
         }
-        Box::pin(self.require_key_fee(&key, amount)).await?;
+        self.require_key_fee(&key, amount).await?;
         let chain = self.client().chain();
         let sender = self.client().sender().await?;
         let mut sent = Vec::new();

@@ -134,11 +134,11 @@ impl Functions {
             let why = format!("{name} has a `delay` of {} s, on which its callers rely", function.info.delay);
             return Err(Error::new(ErrorKind::Manifest, why).hint("keep it, or choose another name"));
         }
-        let payer = &Box::pin(Payer::prepare(&function)).await?;
+        let payer = &Payer::prepare(&function).await?;
 
         // With `format: auto`, plan again in the first format if the function or its providers need that.
         if let Some(in_first_format) = project.in_first_format()
-            && Box::pin(format::needs_first_format(&Rollout::new(&function, &plan, options, payer))).await?
+            && format::needs_first_format(&Rollout::new(&function, &plan, options, payer)).await?
         {
             plan = in_first_format.plan(token, gas, split).await?;
         }
@@ -156,7 +156,7 @@ impl Function {
                 Error::new(ErrorKind::Refused, "the function is closed").hint("`iono fn deploy` starts it")
             );
         }
-        let payer = &Box::pin(Payer::prepare(self)).await?;
+        let payer = &Payer::prepare(self).await?;
         let latest = self.version(self.info.latest).await?;
         let plan = plan_of_repair(self, latest).await?;
         Rollout::new(self, &plan, options, payer).run(Vec::new()).await

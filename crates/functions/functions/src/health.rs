@@ -61,7 +61,7 @@ impl Function {
         }
         // A client without an account has no budgets.
         if self.client().address().await.is_ok() {
-            findings.extend(Box::pin(self.findings_of_budgets()).await?);
+            findings.extend(self.findings_of_budgets().await?);
         }
         Ok(findings)
     }

@@ -70,7 +70,7 @@ impl Function {
         let paid_until = end_of_quorum(paid.values().map(|lease| lease.end).collect(), leases.len());
         let rent: U256 = paid.values().map(rent_a_month).sum();
         // Renewals can keep the function running after `paid_until`, so they decide what the owner is warned of.
-        let outlook = Box::pin(self.outlook(&paid, leases.len())).await?;
+        let outlook = self.outlook(&paid, leases.len()).await?;
         let finding = match &outlook {
             Outlook::NoRenewal => end_of_life(&self.name(), paid_until, now),
             Outlook::Paused => Some(renewing::pause(&self.name())),

@@ -46,7 +46,7 @@ impl Function {
             Some(payer) => payer,
             None => self.client().address().await?,
         };
-        Box::pin(require_reserve(self, &version, payer)).await?;
+        require_reserve(self, &version, payer).await?;
         let call = IFunctionBook::requestCall { id: self.id, payer, version: version.id, input };
         let receipt = self.client().send(self.functions.step("request", "request the call", &call)).await?;
         let request = receipt.event::<Requested>();

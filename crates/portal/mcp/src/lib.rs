@@ -52,7 +52,7 @@ struct Server {
 pub async fn serve(operations: Arc<Operations>) -> Result<()> {
     let server =
         Server { payer: operations.payer().await?, operations, tools: tools::all(), calls: Calls::default() };
-    let session = Box::pin(server.serve(rmcp::transport::stdio())).await;
+    let session = server.serve(rmcp::transport::stdio()).await;
     let hint = "an assistant starts this command, and talks to it on standard input and output";
     let session = session.or_hint(ErrorKind::Usage, "no client of MCP has connected", hint)?;
     session.waiting().await.map(drop).or_fail(ErrorKind::Failed, "the session broke off")

@@ -130,7 +130,7 @@ impl Operations {
     async fn fresh_view(&self, mut status: JobStatus) -> JobView {
         if status.needs_refresh() {
             // The journal's answer is better than none while the chain or a provider is away.
-            drop(Box::pin(status.refresh(&self.client)).await);
+            drop(status.refresh(&self.client).await);
         }
         self.view(status)
     }
@@ -170,7 +170,7 @@ impl Operations {
 
     /// Follows the log of an active job that this process does not run, and writes its events into `feed`.
     async fn follow_into_feed(&self, id: &str, feed: &Feed) -> Result<()> {
-        let status = self.unless_stopped(self.store.follow_log(id, &self.client, feed)).await?;
+        let status = self.unless_stopped(Box::pin(self.store.follow_log(id, &self.client, feed))).await?;
         for result in self.job_results(id)? {
             feed.push(JobEvent::TaskEnded { result });
         }

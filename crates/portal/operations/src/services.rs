@@ -89,14 +89,14 @@ fn named(name: &str) -> Named<'_> {
 impl Operations {
     /// The key's services, by default only those that have not ended.
     pub async fn services(&self, with_ended: bool) -> Result<Vec<Status>> {
-        let mut services = Box::pin(iono_hosted::list(&self.client, &self.services_folder, None)).await?;
+        let mut services = iono_hosted::list(&self.client, &self.services_folder, None).await?;
         services.retain(|status| with_ended || status.state != State::ENDED || !status.warnings.is_empty());
         Ok(services)
     }
 
     /// How a service is doing.
     pub async fn service(&self, name: &str) -> Result<Status> {
-        Box::pin(commands::status(&Tenant::new(self), named(name))).await
+        commands::status(&Tenant::new(self), named(name)).await
     }
 
     /// Starts or updates a service. It outlives the server.
@@ -126,7 +126,7 @@ impl Operations {
         };
         let options = request.options(self, &approve)?;
         let setup = request.setup(self, name)?;
-        let installed = match self.unless_stopped(commands::up(&tenant, setup, &options)).await {
+        let installed = match self.unless_stopped(Box::pin(commands::up(&tenant, setup, &options))).await {
             Ok(installed) => installed,
             Err(failure) => {
                 if has_created.load(Ordering::Relaxed) {
@@ -139,7 +139,7 @@ impl Operations {
         if !request.no_wait {
             self.wait_for_replicas(&tenant, installed.control(), &installed.description).await;
         }
-        let mut started = Box::pin(installed.started()).await?;
+        let mut started = installed.started().await?;
         started.status.warnings.extend(tenant.into_warnings().iter().map(|text| with_field_names(text)));
         Ok(started)
     }
@@ -166,7 +166,7 @@ impl Operations {
         if changed.has_controller && !request.no_wait {
             self.wait_for_replicas(&tenant, &*changed.control, &changed.description).await;
         }
-        let mut status = Box::pin(changed.status(&tenant, named(name))).await?;
+        let mut status = changed.status(&tenant, named(name)).await?;
         status.warnings.extend(tenant.into_warnings());
         Ok(status)
     }
@@ -176,7 +176,7 @@ impl Operations {
         let tenant = Tenant::new(self);
         let service = named(name).find(&tenant).await?;
         let ending = Ending { skips_snapshot: options.no_snapshot, on_stored: &drop };
-        let mut ended = Box::pin(commands::down(&tenant, &service, ending)).await?;
+        let mut ended = commands::down(&tenant, &service, ending).await?;
         let subject = Subject::Service(name.to_owned());
         self.limit.give_back(&subject, service.key.token().parse(&ended.returned)?);
         self.limit.forget(&subject);
@@ -221,7 +221,7 @@ impl Operations {
 
     /// The labels of a service's API keys.
     pub async fn api_keys(&self, name: &str) -> Result<ApiKeys> {
-        Ok(ApiKeys::of(&Box::pin(commands::description(&Tenant::new(self), named(name))).await?))
+        Ok(ApiKeys::of(&commands::description(&Tenant::new(self), named(name)).await?))
     }
 
     /// Makes an API key.
@@ -231,14 +231,14 @@ impl Operations {
             api_key = description.listener.add_api_key(&request.label)?;
             Ok(())
         };
-        Box::pin(commands::change(&Tenant::new(self), named(name), add)).await?;
+        commands::change(&Tenant::new(self), named(name), add).await?;
         Ok(NewApiKey { label: request.label, api_key })
     }
 
     /// Removes an API key. Without the last one, the gateway refuses everybody.
     pub async fn remove_api_key(&self, name: &str, label: &str) -> Result<ApiKeys> {
         let remove = |description: &mut Description| description.listener.remove_api_key(label);
-        let changed = Box::pin(commands::change(&Tenant::new(self), named(name), remove)).await?;
+        let changed = commands::change(&Tenant::new(self), named(name), remove).await?;
         Ok(ApiKeys::of(&changed.description))
     }
 

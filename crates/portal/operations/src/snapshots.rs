@@ -140,7 +140,7 @@ impl Operations {
             return Ok(manifest);
         };
         self.local_access.require_vaults("snapshot")?;
-        origin.write_into(manifest, self.open_vault(Some(&origin.vault))).await
+        Box::pin(origin.write_into(manifest, self.open_vault(Some(&origin.vault)))).await
     }
 
     /// A client that fills the volumes of its new leases from the snapshots that their manifests name.

@@ -19,7 +19,7 @@ impl Operations {
     pub(crate) async fn open_vault(&self, name: Option<&str>) -> Result<Arc<Vault>> {
         self.local_access.require_vaults("snapshot")?;
         let access = Access { name: name.unwrap_or(DEFAULT_VAULT).to_owned(), ..self.vaults.clone() };
-        Ok(Arc::new(Box::pin(Vault::open(&access)).await?))
+        Ok(Arc::new(Vault::open(&access).await?))
     }
 
     /// The buckets for a job with these events; `None` if requests may not use vaults.

@@ -27,7 +27,7 @@ pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>)
     let was_live = service.is_live().await?;
     let takes_snapshot = !ending.skips_snapshot && !tenant.client().await?.is_dry_run();
     if takes_snapshot {
-        Box::pin(vault::require_way_to_save(tenant, service)).await?;
+        vault::require_way_to_save(tenant, service).await?;
     }
     let mut saved = None;
     let save_data = async {

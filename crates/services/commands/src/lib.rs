@@ -2,9 +2,6 @@
 //!
 //! Each function here puts the steps of `iono-controller` and `iono-hosted` in their order, for a controller on this
 //! machine or in a lease. `iono service` and the requests of `iono serve` both call them, and each is a [`Tenant`].
-//!
-//! Large futures are boxed where they are awaited. Without optimisation each caller would have copies of them on its
-//! stack, which overflows.
 
 mod down;
 mod find;

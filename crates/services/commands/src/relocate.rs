@@ -82,7 +82,7 @@ pub async fn move_to_successor(
         let client = connect(Network { rpc: rpc.clone(), book }).await?;
         let network = Network { rpc, book: client.chain().book.clone() };
         let staging = Staging { tenant, client, network, relocation: relocation.clone() };
-        let next = Box::pin(staging.start_replicas(&folder, &former, &former_service, options)).await?;
+        let next = staging.start_replicas(&folder, &former, &former_service, options).await?;
         relocation.request(&next)?;
     }
     until_adopted(&relocation, name).await?;
@@ -92,7 +92,7 @@ pub async fn move_to_successor(
     relocation.staging(name)?.remove().await?;
     // The folder describes another market by now, so this leaves it alone.
     let save_no_data = async { Ok(()) };
-    let ended = Box::pin(former_service.end(tenant.signer().await?, &folder, save_no_data)).await?;
+    let ended = former_service.end(tenant.signer().await?, &folder, save_no_data).await?;
     relocation.remove().await?;
     let next = description_in(&folder, name)?;
     Ok(Moved { url: next.listener.url(), wallet: next.wallet, former: ended })
@@ -169,7 +169,7 @@ impl Staging<'_> {
             vault: InitOptions::default(),
             approve: &|_| Ok(()),
         };
-        let installed = Box::pin(up(self, request, &up_options)).await?;
+        let installed = up(self, request, &up_options).await?;
         self.tenant.note("starting the replicas in the next market; the former ones go on serving");
         let timeout = options.timeout.unwrap_or_else(|| usual_timeout(&installed.description));
         until_settled(installed.control(), &installed.description, timeout, drop).await.map_err(|failure| {

@@ -148,7 +148,7 @@ impl Setup<'_> {
 
         draft.save_images(client, &self.folder).await?;
         vault::provide(self.tenant, &self.options.vault, &mut draft.description).await?;
-        let service = Box::pin(funding.carry_out()).await?;
+        let service = funding.carry_out().await?;
         let secret = funding.local_signer(&service).await?;
         // A dry run that had no transaction to show ends here.
         client.sender().await?.finish()?;
@@ -177,7 +177,7 @@ impl Setup<'_> {
         let account = tenant.signer().await?;
 
         let survey = match host {
-            Some(host) => Box::pin(Survey::of(&OwnedHost::new(host, &account, folder)?, &progress)).await?,
+            Some(host) => Survey::of(&OwnedHost::new(host, &account, folder)?, &progress).await?,
             None => Survey::default(),
         };
         let previous = survey.description.clone().or(folder.read_description()?);
@@ -203,7 +203,7 @@ impl Setup<'_> {
         }
 
         vault::provide(*tenant, &options.vault, &mut draft.description).await?;
-        let service = Box::pin(funding.carry_out()).await?;
+        let service = funding.carry_out().await?;
         draft.description.wallet = service.wallet;
         let is_changed = draft.count_attempt(previous.as_ref(), status_of_host.as_ref());
         let owner = Owner { service: &service, account: &account, gas: funding.gas() };

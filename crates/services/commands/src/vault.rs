@@ -17,7 +17,7 @@ pub(crate) async fn provide(
     description: &mut Description,
 ) -> Result<()> {
     let access = tenant.vault_access(vault::name(&description.name)).await?;
-    Box::pin(vault::provide(description, &access, options, &|text| tenant.note(text))).await?;
+    vault::provide(description, &access, options, &|text| tenant.note(text)).await?;
     if !access.client.is_dry_run() {
         fit_daily_limit(tenant, description, &access).await;
     }
@@ -28,7 +28,7 @@ pub(crate) async fn provide(
 /// failure is a warning.
 async fn fit_daily_limit(tenant: &dyn Tenant, description: &Description, access: &Access) {
     let vault = &access.name;
-    match Box::pin(vault::fit_daily_limit(description, access)).await {
+    match vault::fit_daily_limit(description, access).await {
         Ok(Some(limit)) => tenant.note(&format!(
             "raised the daily limit of the vault {vault} to {limit}, to fit the snapshots of full volumes"
         )),
@@ -110,5 +110,5 @@ pub(crate) async fn save(
 
 /// The one replica that has the service's data, if there is one.
 async fn primary(tenant: &dyn Tenant, service: &ServiceKey) -> Result<Option<Primary>> {
-    Box::pin(vault::primary(service, &tenant.vault_access(vault::name(&service.name)).await?)).await
+    vault::primary(service, &tenant.vault_access(vault::name(&service.name)).await?).await
 }

@@ -5,9 +5,6 @@
 //! [`Description`] with the steps of [`setup`]. A controller, which [`run`] starts, follows that description in its
 //! [`Folder`], signs with nothing but the key's signer, and writes its [`Status`] there. Commands reach it through
 //! [`Control`]. The decisions are those of `iono-service-rules`, and the traffic is that of `iono-gateway`.
-//!
-//! Large futures are boxed where they are awaited. Without optimisation each caller would have copies of them on its
-//! stack, which overflows.
 
 mod changes;
 mod control;

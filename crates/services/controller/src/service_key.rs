@@ -60,7 +60,7 @@ impl ServiceKey {
             }
         }
         if live.len() > 1 {
-            live = Box::pin(likeliest(live, name)).await?;
+            live = likeliest(live, name).await?;
         }
         if live.len() > 1 {
             let wallets: Vec<String> = live.iter().map(|key| key.wallet().to_string()).collect();

@@ -172,7 +172,7 @@ impl Primary {
             );
             return Err(Error::new(ErrorKind::Refused, why));
         }
-        Ok(Box::pin(take(&self.series, &client.lease(self.lease), &Method::Stop, progress)).await?)
+        Ok(take(&self.series, &client.lease(self.lease), &Method::Stop, progress).await?)
     }
 
     /// Records that no lease has newer data than the vault, so that a later start reports no loss.

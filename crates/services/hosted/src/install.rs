@@ -143,7 +143,7 @@ impl Plan {
         self.refill_gas(&secret, owner.gas).await?;
         if running.manifest != self.wanted {
             progress("restarting the host with another program, domain or disk");
-            Box::pin(self.update_lease(host, &secret)).await?;
+            self.update_lease(host, &secret).await?;
         }
         self.send_images(host, progress).await?;
         let period_seconds = period_seconds(host).await?;

@@ -7,9 +7,6 @@
 //! `iono service up --hosted` takes three steps: a [`Survey`] of an earlier host, a [`Plan`] that refuses what cannot
 //! work, and [`Plan::carry_out`]. Other commands read a [`Host`], and change an [`OwnedHost`].
 //! `docs/guides/hosted-services.md` is the manual.
-//!
-//! Large futures are boxed where they are awaited. Without optimisation each caller would have copies of them on its
-//! stack, which overflows.
 
 mod budget;
 mod bundlers;

@@ -50,7 +50,7 @@ pub(crate) async fn rent(
     let mut outcome = Err(Error::new(ErrorKind::NoMatch, "no provider may run the host"));
     progress("ordering a lease for the host");
     for providers in filters(plan, service, description).await? {
-        outcome = Box::pin(rent_from(&client, plan, providers)).await;
+        outcome = rent_from(&client, plan, providers).await;
         let found_no_provider = outcome.as_ref().is_err_and(|error| error.kind == ErrorKind::NoMatch);
         if !found_no_provider {
             break;
@@ -86,7 +86,7 @@ async fn rent_from(client: &Client, plan: &Plan, providers: ProviderFilter) -> R
     let rented = rental.run(|_| Ok(())).await;
     if rented.is_err() {
         // What stays open is closed by the next `up` or `down`.
-        let _ = Box::pin(rental.give_up()).await;
+        let _ = rental.give_up().await;
     }
     rented.map(|deployed| deployed.lease)
 }

@@ -117,7 +117,7 @@ impl Plan {
         // What the host may cost.
         let price = choose_price(&manifest, token, period_seconds, options)?;
         let without_asking = QuoteOptions { price: price.clone(), blocks: 0, timeout: None };
-        let quote = Box::pin(client.quote(&manifest, &without_asking)).await?;
+        let quote = client.quote(&manifest, &without_asking).await?;
         let new_host_reserve = budget::reserve(quote.reserve.units, period_seconds);
         if running.is_none() {
             // The checks of the limit and the deposit go by this. After the match, the lease's own price takes its place.

@@ -47,8 +47,8 @@ pub(crate) enum Condition {
 impl Host {
     /// The status of its service, also if the host is lost.
     pub async fn report(&self) -> Result<Status> {
-        let on_chain = Box::pin(self.service.status_on_chain()).await?;
-        Box::pin(self.complete(on_chain)).await
+        let on_chain = self.service.status_on_chain().await?;
+        self.complete(on_chain).await
     }
 
     pub(crate) async fn condition(&self) -> Result<Condition> {

@@ -97,7 +97,7 @@ pub fn serve<'a>(
         };
         let upkeep = async {
             if !vault.is_read_only() {
-                join(compact_periodically(&vault, warn), expire_periodically(&vault, warn)).await;
+                Box::pin(join(compact_periodically(&vault, warn), expire_periodically(&vault, warn))).await;
             }
         };
         tokio::join!(local, public, stop.run_until_cancelled(upkeep));

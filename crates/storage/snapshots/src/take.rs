@@ -73,7 +73,7 @@ pub async fn take(
     let attempt = rand::random();
     let object = series.archive(number, attempt).map_err(TakeError::Vault)?;
     let taken_at = unix_now();
-    let (declared, archive) = Box::pin(request_archive(lease, method)).await.map_err(TakeError::Lease)?;
+    let (declared, archive) = request_archive(lease, method).await.map_err(TakeError::Lease)?;
 
     let allowance = Allowance::for_volumes(declared.iter().map(|volume| volume.bytes).sum());
     let (to_check, for_check) = mpsc::channel(QUEUED_PIECES);
@@ -113,7 +113,7 @@ async fn request_archive(
     method: &Method,
 ) -> Result<(Vec<DeclaredVolume>, BoxStream<'static, Result<Bytes>>)> {
     let volumes = lease.volumes().await?;
-    let manifest = Box::pin(lease.manifest_of_volumes()).await?;
+    let manifest = lease.manifest_of_volumes().await?;
     let services = &manifest.manifest().services;
     let declared = declared_volumes(services)?;
     if let Method::Hook(hook) = method {

@@ -73,8 +73,8 @@ pub(crate) fn may_be_vault(view: &FundView) -> bool {
 impl Access {
     /// Looks up the vault's fund. The result is for this machine; give others only [`Access::credential`].
     pub async fn resolve(&self) -> Result<CredentialAccess> {
-        let fund = Box::pin(self.existing_fund()).await?;
-        Box::pin(self.of_fund(fund)).await
+        let fund = self.existing_fund().await?;
+        self.of_fund(fund).await
     }
 
     /// Whether an account has ever created a vault of this name. The chain tells that without its key.
@@ -127,7 +127,7 @@ impl Access {
 
     /// Reads the fund, and brings the cache up to the holders' journal.
     pub(crate) async fn find(&self, id: B256) -> Result<Found> {
-        let access = Box::pin(self.of_fund(id)).await?;
+        let access = self.of_fund(id).await?;
         access.find(Pulling::NewCommits, &access.keys().signing).boxed().await
     }
 

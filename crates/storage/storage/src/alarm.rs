@@ -51,7 +51,7 @@ impl Alarm {
     /// The alarm of a vault whose fund has just been closed. It also works if no holder answers.
     pub async fn after_closing(access: &Access) -> Result<Option<Self>> {
         let Some(id) = access.find_fund().await? else { return Ok(None) };
-        let Found { mut fund, synced, .. } = Box::pin(access.find(id)).await?;
+        let Found { mut fund, synced, .. } = access.find(id).await?;
         // A lagging RPC may still show the manager, and the money that was withdrawn.
         fund.fund.free = U256::ZERO;
         fund.fund.settings = Default::default();

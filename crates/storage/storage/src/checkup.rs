@@ -59,10 +59,10 @@ pub struct Checkup {
 
 /// Gathers the checkup from the chain, the indexer, the holders and the journal.
 pub(crate) async fn check(vault: &Vault, effort: Effort) -> Result<Checkup> {
-    let examined = Box::pin(status::examine(vault, effort)).await?;
+    let examined = status::examine(vault, effort).await?;
     let undo_time = undo::time(vault).await;
     let mut status = examined.status;
-    let watch = match Box::pin(damage::follow(vault, undo_time)).await {
+    let watch = match damage::follow(vault, undo_time).await {
         Ok(watch) => watch,
         // The rest of the status is all the more useful when holders fail.
         Err(failure) => {
@@ -103,7 +103,7 @@ pub(crate) async fn check(vault: &Vault, effort: Effort) -> Result<Checkup> {
     let suggests_top_up = wants_money && !top_up.amount.is_zero();
     Ok(Checkup {
         status,
-        undo: Box::pin(undo::status(vault)).await?,
+        undo: undo::status(vault).await?,
         confirmed_copies: examined.weakest,
         read_obstacle: facts.read_obstacle(),
         write_obstacle: facts.write_obstacle(),

@@ -169,7 +169,7 @@ impl Committer {
                 }
                 continue;
             };
-            let is_promised = Box::pin(self.obtain_promises(&draft, &added, &mut uploads)).await?;
+            let is_promised = self.obtain_promises(&draft, &added, &mut uploads).await?;
             if !is_promised {
                 continue;
             }

@@ -131,7 +131,7 @@ impl Journal {
             let may_be_abandoned =
                 is_former && !support(answer.state.head, announced_heads).may_be_acknowledged();
             let pulled = if may_be_abandoned {
-                Box::pin(puller.pull_all_but_last(&mut answer)).await
+                puller.pull_all_but_last(&mut answer).await
             } else {
                 puller.pull(&answer).await
             };

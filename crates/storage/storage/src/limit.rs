@@ -94,7 +94,7 @@ impl Growth {
         if self.written_bytes > 2 * self.fitted_at_bytes {
             self.fitted_at_bytes = self.written_bytes;
             // The objects are stored, so a failure is not theirs. A limit that stays too low raises an alarm.
-            let _ = Box::pin(raise_if_low(vault, 0)).await;
+            let _ = raise_if_low(vault, 0).await;
         }
     }
 }

@@ -18,7 +18,7 @@ pub(crate) fn require_unlocked(time: UndoTime) -> Result<()> {
 
 /// [`require_unlocked`] by the indexer's word. It passes if the indexer does not answer.
 pub(crate) async fn require_unlocked_at(indexer: &Indexer) -> Result<()> {
-    match Box::pin(indexer.undo_time()).await {
+    match indexer.undo_time().await {
         Ok(Some(KnownUndoTime { signed: Some(signed) })) => require_unlocked(signed.time),
         _ => Ok(()),
     }

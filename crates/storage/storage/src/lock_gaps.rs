@@ -60,7 +60,7 @@ pub(crate) async fn gaps(vault: &Vault) -> LockGaps {
     // The state before the first damage, a large removal or overwrite, lasts for as long as that can be undone.
     // If the journal cannot be read, the earlier date stands.
     if !gaps.older_providers.is_empty()
-        && let Ok(watch) = Box::pin(damage::follow(vault, undo::time(vault).await)).await
+        && let Ok(watch) = damage::follow(vault, undo::time(vault).await).await
         && let Some(first) = watch.damages().first()
     {
         gaps.deletes_from = first.undo_until.clamp(gaps.deletes_from, gaps.deletes_until);

@@ -41,7 +41,7 @@ impl Access {
     /// holders enforce the vault's undo time (how long removed data is kept), so that a thief of the credential cannot
     /// delete data sooner.
     pub async fn credential(&self) -> Result<Credential> {
-        Box::pin(undo::publish_undo_time(self)).await?;
+        undo::publish_undo_time(self).await?;
         Ok(Credential { owners_reader: None, ..self.resolve().await?.credential })
     }
 }
@@ -50,18 +50,18 @@ impl Access {
 impl Vault {
     /// Creates the vault or changes it, and waits until it has its holders.
     pub async fn init(access: &Access, options: &InitOptions, note: &(dyn Fn(&str) + Sync)) -> Result<Self> {
-        Box::pin(setup::init(access, options, note)).await
+        setup::init(access, options, note).await
     }
 
     /// All vaults of the wallet, oldest first. The name in `access` does not matter.
     pub async fn all(access: &Access) -> Result<Vec<VaultSummary>> {
-        Box::pin(catalog::all(access)).await
+        catalog::all(access).await
     }
 
     /// Deletes the cache, reads the whole journal again, and has the indexer do the same if it has lost the vault. The
     /// journal has to have the last commit that this machine has seen, unless `is_forced`.
     pub async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&str) + Sync)) -> Result<Self> {
-        Box::pin(recover::recover(access, is_forced, note)).await
+        recover::recover(access, is_forced, note).await
     }
 
     /// [`Vault::recover`] by a credential.
@@ -70,30 +70,30 @@ impl Vault {
         is_forced: bool,
         note: &(dyn Fn(&str) + Sync),
     ) -> Result<Self> {
-        Box::pin(recover::recover_with(access, is_forced, note)).await
+        recover::recover_with(access, is_forced, note).await
     }
 
     /// Has the vault keep removed data for so many days. Beyond seven, only [`Vault::tidy`] and [`Vault::compact`] end
     /// the rent of that data.
     pub async fn set_undo_days(&self, access: &Access, days: u16) -> Result<()> {
-        Box::pin(undo::set_days(self, access, days)).await
+        undo::set_days(self, access, days).await
     }
 
     /// [`Vault::set_undo_days`] for a vault that has never had data or an undo time. It leaves any other as it is.
     /// Returns false if the indexer or the holders are too old for more than seven days.
     pub async fn set_undo_days_if_new(&self, access: &Access, days: u16) -> Result<bool> {
-        Box::pin(undo::set_days_if_new(self, access, days)).await
+        undo::set_days_if_new(self, access, days).await
     }
 
     /// Locks the vault's own keys out, and so all credentials, or lets them in again. Nobody writes to a locked vault,
     /// and only its owner reads it, as a [`PastVault`](crate::PastVault). Nothing is deleted while its fund pays.
     pub async fn set_locked(&self, access: &Access, is_locked: bool) -> Result<()> {
-        Box::pin(undo::set_locked(self, access, is_locked)).await
+        undo::set_locked(self, access, is_locked).await
     }
 
     /// The parties that go on deleting although the vault has just been locked.
     pub async fn lock_gaps(&self) -> LockGaps {
-        Box::pin(lock_gaps::gaps(self)).await
+        lock_gaps::gaps(self).await
     }
 
     /// Locks a vault, creates another with its settings, and copies the objects of its last good state there. The same
@@ -104,12 +104,12 @@ impl Vault {
         note: &(dyn Fn(&str) + Sync),
         progress: Progress<'_>,
     ) -> Result<Rescued> {
-        Box::pin(rescue::rescue(access, options, note, progress)).await
+        rescue::rescue(access, options, note, progress).await
     }
 
     /// How far back the vault can be read, and how much it keeps for that.
     pub async fn undo_status(&self) -> Result<UndoStatus> {
-        Box::pin(undo::status(self)).await
+        undo::status(self).await
     }
 
     /// The vault's health and costs. It works without the indexer, and then says so.
@@ -126,17 +126,17 @@ impl Vault {
     /// [`Vault::status`], and whether the vault works and its backups are whole and fresh. The first call on a machine
     /// reads all commits that the holders keep.
     pub async fn checkup(&self) -> Result<Checkup> {
-        Box::pin(checkup::check(self, Effort::Quick)).await
+        checkup::check(self, Effort::Quick).await
     }
 
     /// [`Vault::checkup`] with the [`Vault::checked_status`].
     pub async fn thorough_checkup(&self) -> Result<Checkup> {
-        Box::pin(checkup::check(self, Effort::Thorough)).await
+        checkup::check(self, Effort::Thorough).await
     }
 
     /// Stops this machine from reporting the large removals and overwrites found so far, and returns them.
     pub async fn dismiss_damages(&self) -> Result<Vec<Damage>> {
-        Box::pin(damage::dismiss(self, undo::time(self).await)).await
+        damage::dismiss(self, undo::time(self).await).await
     }
 
     /// Raises the fund's daily limit to fit the rent, unless the owner has named one, and returns the new limit. A
@@ -163,7 +163,7 @@ impl Vault {
     pub async fn compact(self: &Arc<Self>) -> Result<usize> {
         self.require_writable()?;
         checkpoints::remove_abandoned(self).await?;
-        Box::pin(compact::remove_orphans(self)).await?;
+        compact::remove_orphans(self).await?;
         compact::compact(self).await
     }
 
@@ -175,16 +175,16 @@ impl Vault {
     /// no request and returns 0. A failure loses nothing, and the next call tries again.
     pub async fn tidy(self: &Arc<Self>) -> Result<usize> {
         self.require_writable()?;
-        Box::pin(checkpoints::remove_abandoned(self)).await?;
-        Box::pin(compact::remove_orphans(self)).await?;
-        Box::pin(compact::collect_garbage(self)).await
+        checkpoints::remove_abandoned(self).await?;
+        compact::remove_orphans(self).await?;
+        compact::collect_garbage(self).await
     }
 
     /// Writes a snapshot of the journal now, which [`Vault::compact`] does when one is due. With `allows_trimming`,
     /// holders may from now on delete the commits before a snapshot, also in a vault that 0.3.0 has begun.
     pub async fn snapshot(&self, allows_trimming: bool) -> Result<SnapshotInfo> {
         self.require_writable()?;
-        Box::pin(snapshot::make(self, allows_trimming)).await
+        snapshot::make(self, allows_trimming).await
     }
 }
 
@@ -201,7 +201,7 @@ impl Vault {
         options: &UploadOptions,
         progress: Progress<'_>,
     ) -> Result<Uploaded> {
-        Box::pin(files::upload(self, from, to, options, progress)).await
+        files::upload(self, from, to, options, progress).await
     }
 
     /// [`Vault::upload`], which for a folder also records the start and the end of the run. So the log shows it as one
@@ -217,7 +217,7 @@ impl Vault {
         interval: Option<Duration>,
         progress: Progress<'_>,
     ) -> Result<Uploaded> {
-        Box::pin(runs::back_up(self, from, to, options, interval, progress)).await
+        runs::back_up(self, from, to, options, interval, progress).await
     }
 
     /// Has the vault expect no further backup of this folder.

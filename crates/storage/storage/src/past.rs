@@ -74,7 +74,7 @@ impl PastVault {
         // Holders refuse the keys of a locked vault. Only the owner's separate key for reading opens it then.
         match &access.credential.owners_reader {
             Some(reader) if undo_time.is_locked => {
-                vault = Box::pin(Vault::connect(access, Pulling::Nothing, reader)).await?
+                vault = Vault::connect(access, Pulling::Nothing, reader).await?
             }
             _ => require_unlocked(undo_time)?,
         }
@@ -92,7 +92,7 @@ impl PastVault {
             let folder = tempfile::tempdir_in(&vault.cache_folder);
             let folder = folder.or_fail(ErrorKind::Setup, "cannot make a folder in the vault's cache")?;
             let past = Index::open(folder.path(), Arc::clone(&vault.index().keys)).await?;
-            match Box::pin(replay(answer, &answers, &past, moment)).await {
+            match replay(answer, &answers, &past, moment).await {
                 Ok(()) => {
                     return Ok(Self {
                         commit: past.head().await?.number,
@@ -118,10 +118,10 @@ impl PastVault {
     /// [`PastVault::open`], but if a backup of the names that begin with `prefix` had not finished at that moment, it
     /// goes back to the one before.
     pub async fn open_whole(access: &CredentialAccess, moment: Moment, prefix: &str) -> Result<Self> {
-        let past = Box::pin(Self::open(access, moment)).await?;
+        let past = Self::open(access, moment).await?;
         let runs = past.runs(prefix).await?;
         let Some(commit) = last_whole_commit(&runs, past.earliest_time) else { return Ok(past) };
-        let earlier = Box::pin(Self::open(access, Moment::Commit(commit))).await?;
+        let earlier = Self::open(access, Moment::Commit(commit)).await?;
         let skipped_run = runs.into_iter().find(|run| !run.is_finished);
         Ok(Self { skipped_run, gaps: past.gaps, ..earlier })
     }

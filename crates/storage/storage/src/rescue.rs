@@ -73,26 +73,26 @@ pub(crate) async fn rescue(
     let old_access = access.resolve().await?;
     let old = Vault::open_without_journal(&old_access).await?;
     let new_access = Access { name: options.name.clone(), ..access.clone() };
-    let begun_commit = Box::pin(begun_commit(&old, &new_access, options)).await?;
+    let begun_commit = begun_commit(&old, &new_access, options).await?;
 
     // The lock comes first, since the thief could go on deleting, and time could run out during the copy.
     if !undo::time(&old).await.is_locked {
-        Box::pin(undo::set_locked(&old, access, true)).await?;
+        undo::set_locked(&old, access, true).await?;
         note("locked the old vault");
     }
     let undo_time = undo::time(&old).await;
-    let past = Box::pin(open_state_to_copy(&old, &old_access, options, begun_commit, undo_time)).await?;
+    let past = open_state_to_copy(&old, &old_access, options, begun_commit, undo_time).await?;
     require_copyable(&past, begun_commit, &options.name).await?;
 
     note(&format!("copying the state after commit {} into the vault `{}`", past.commit(), options.name));
     note("use that vault only once this has finished; the same command continues after an interruption");
-    let new = Box::pin(create(&old, &new_access, options, undo_time, note)).await?;
+    let new = create(&old, &new_access, options, undo_time, note).await?;
     if begun_commit.is_none() {
         record_origin(&new, &old, past.commit()).await?;
     }
     let new = Arc::new(new);
     // The vaults are closed also if the copy fails, so that holders get their receipts.
-    let copied = Box::pin(copy::copy_all(past.read_only(), &new, progress)).await;
+    let copied = copy::copy_all(past.read_only(), &new, progress).await;
     if let Err(failure) = new.fit_daily_limit().await {
         note(&format!("cannot fit the new vault's daily limit to its rent: {failure}"));
     }
@@ -119,7 +119,7 @@ async fn open_state_to_copy(
         (Some(moment), _) => PastVault::open_whole(old_access, moment, ALL_NAMES).await,
         (None, Some(commit)) => PastVault::open(old_access, Moment::Commit(commit)).await,
         (None, None) => {
-            let moment = Box::pin(last_good_moment(old, undo_time)).await?;
+            let moment = last_good_moment(old, undo_time).await?;
             PastVault::open_whole(old_access, moment, ALL_NAMES).await
         }
     }
@@ -207,9 +207,9 @@ async fn create(
     let new = match Vault::open(new_access).await {
         // The owner may have created it with other settings, such as another indexer.
         Ok(existing) if existing.index().head().await?.number > 0 => existing,
-        _ => Box::pin(setup::init(new_access, &settings, note)).await?,
+        _ => setup::init(new_access, &settings, note).await?,
     };
-    Box::pin(undo::set_days_if_new(&new, new_access, undo_time.days)).await?;
+    undo::set_days_if_new(&new, new_access, undo_time.days).await?;
     Ok(new)
 }
 

@@ -44,7 +44,7 @@ pub(crate) async fn make_if_due(vault: &Vault, max_pages: usize) -> Result<()> {
     if !indexer_knows_snapshots || !is_due(index).await? {
         return Ok(());
     }
-    let progress = Box::pin(write_pages(vault, max_pages)).await?;
+    let progress = write_pages(vault, max_pages).await?;
     if progress.next == Position::End {
         finish(vault, &progress).await?;
     }

@@ -150,10 +150,10 @@ pub(crate) async fn examine(vault: &Vault, effort: Effort) -> Result<Examined> {
     let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
     let has_indexer_problem = report.problem.is_some();
     let mut problems: Vec<String> = report.problem.into_iter().collect();
-    let verification = Box::pin(verification::verify(vault, effort)).await?;
+    let verification = verification::verify(vault, effort).await?;
     problems.extend(verification.problem);
     if effort == Effort::Thorough {
-        problems.extend(Box::pin(undo::warning(vault)).await?);
+        problems.extend(undo::warning(vault).await?);
     }
     let totals = vault.index().totals().await?;
     let head = vault.index().head().await?;

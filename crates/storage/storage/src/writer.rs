@@ -191,7 +191,7 @@ impl Writer {
         } else {
             // Continuations have only slices that checkpoints have committed.
             let first_checkpoint = checkpoints.remove(0);
-            Box::pin(self.commit_large_object(name, staged, continuations, first_checkpoint)).await?;
+            self.commit_large_object(name, staged, continuations, first_checkpoint).await?;
         }
         // The checkpoints are deleted after the object is added. In the other order, their slices would be unused and
         // get freed.

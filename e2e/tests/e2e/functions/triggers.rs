@@ -164,7 +164,7 @@ async fn deliver_bursts(nodes: usize, base_fees: &[u128], burst: u64) {
 async fn a_thousand_logs_are_delivered_once() {
     let cycle = [GWEI / 10, GWEI, 20 * GWEI, 5 * GWEI, GWEI / 2, 10 * GWEI];
     let base_fees: Vec<u128> = cycle.into_iter().cycle().take(19).collect();
-    Box::pin(deliver_bursts(4, &base_fees, 50)).await;
+    deliver_bursts(4, &base_fees, 50).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -261,7 +261,7 @@ async fn waiting_logs_outlast_the_replacement_of_their_quorum() {
 #[tokio::test(flavor = "multi_thread")]
 async fn bursts_of_logs_are_delivered_once_while_the_gas_price_moves() {
     // On a busy machine two nodes may send the same report, and only many calls make up for that gas.
-    Box::pin(deliver_bursts(1, &[GWEI / 10, 20 * GWEI], 10)).await;
+    deliver_bursts(1, &[GWEI / 10, 20 * GWEI], 10).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -124,7 +124,7 @@ async fn every_order_of_a_crowd_is_served_or_refunded() {
     hello::build(network.engine).await.unwrap();
     let mut tenants = Vec::new();
     for _ in 0..TENANTS {
-        tenants.push(network.setting_up(Tenant::funded(&network)).await.unwrap());
+        tenants.push(network.setting_up(Box::pin(Tenant::funded(&network))).await.unwrap());
     }
     let _providers = start_providers(&mut network).await;
     let _matchmaker = network.matchmaker("matchmaker").await.unwrap();

@@ -42,7 +42,7 @@ pub async fn run(cli: Cli) -> Result<()> {
             let config = Config::load(Role::LightNode, &common.config, &common.set)?;
             let path = common.config.clone();
             let overrides = common.set.clone();
-            daemon::run(config, ConfigSource { role: Role::LightNode, path, overrides }).await
+            Box::pin(daemon::run(config, ConfigSource { role: Role::LightNode, path, overrides })).await
         }
     }
 }

@@ -123,7 +123,7 @@ impl Challenges {
     /// Follows the chain and works on each slot's challenge, until the token is cancelled.
     pub async fn run(self: Arc<Self>, rpc: Rpc) {
         let token = self.token.clone();
-        token.run_until_cancelled(self.follow(rpc)).await;
+        token.run_until_cancelled(Box::pin(self.follow(rpc))).await;
     }
 
     async fn follow(self: Arc<Self>, rpc: Rpc) {

@@ -39,7 +39,7 @@ pub fn start(
         let all = async {
             tokio::join!(watch_record(&node, hot_key), watch_names(&node), differences::watch(&node))
         };
-        token.run_until_cancelled(all).await;
+        token.run_until_cancelled(Box::pin(all)).await;
     }
 }
 

@@ -38,7 +38,7 @@ use iono_host::reload::ConfigSource;
 pub async fn run(cli: Cli) -> Result<()> {
     let Cli { common, command } = cli;
     match command {
-        Command::Setup(args) => setup::run(&common, &args).await.map_err(iono_setup::with_hint),
+        Command::Setup(args) => Box::pin(setup::run(&common, &args)).await.map_err(iono_setup::with_hint),
         Command::Init { force } => init::run(&common, force),
         Command::Completions { shell } => {
             let mut text = Vec::new();
@@ -57,7 +57,7 @@ pub async fn run(cli: Cli) -> Result<()> {
                 path: common.config.clone(),
                 overrides: common.set.clone(),
             };
-            crate::daemon::run(config, source).await
+            Box::pin(crate::daemon::run(config, source)).await
         }
         command => with_config(&common, &load(&common)?, command).await.map_err(iono_setup::with_hint),
     }
@@ -91,7 +91,7 @@ async fn with_config(common: &Common, config: &Config, command: Command) -> Resu
         Command::RemoveEnded => remove_ended::run(common, config).await,
         Command::Detach => folders::detach(common, config).await,
         Command::AcceptLoss => folders::accept_loss(common, config).await,
-        Command::Move(args) => Box::pin(next_market::run(common, config, &args)).await,
+        Command::Move(args) => next_market::run(common, config, &args).await,
         Command::Uninstall(options) => uninstall::run(common, config, &options).await,
         Command::Leases { all } => bids_and_leases::leases(common, config, all).await,
         Command::Setup(_) | Command::Init { .. } | Command::Run { .. } | Command::Completions { .. } => {

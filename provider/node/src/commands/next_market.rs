@@ -89,7 +89,7 @@ async fn enter_next_market(common: &Common, former: &mut FormerProvider, args: &
         host: None,
     };
     let setup_args = ProviderSetupArgs { common: market, domain: None, stake: Some(stake), invited: false };
-    setup::run(common, &setup_args).await?;
+    Box::pin(setup::run(common, &setup_args)).await?;
     let Some(until) = unbonds_until else { return configuration::finish(&common.config) };
     let time = format_timestamp(until.saturating_mul(1_000));
     print_done(&format!("the former stake unbonds until {time}; the same command withdraws it then"));

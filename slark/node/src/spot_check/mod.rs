@@ -58,7 +58,7 @@ pub(crate) async fn run(node: Arc<Node>, settings: Settings, token: Cancellation
             sleep(POLL).await;
         }
     };
-    let Some(client) = token.run_until_cancelled(connect).await else { return };
+    let Some(client) = token.run_until_cancelled(Box::pin(connect)).await else { return };
     let mut checks = SpotChecks { node, settings, client, next_at: Timestamp::EPOCH };
     let work = async {
         loop {
@@ -69,7 +69,7 @@ pub(crate) async fn run(node: Arc<Node>, settings: Settings, token: Cancellation
             sleep(POLL).await;
         }
     };
-    token.run_until_cancelled(work).await;
+    token.run_until_cancelled(Box::pin(work)).await;
     if !matches!(timeout(SHUTDOWN_TIMEOUT, close_leftovers(&checks.client)).await, Ok(Ok(true))) {
         tracing::warn!("the lease of a spot check may be open; the next start closes it");
     }

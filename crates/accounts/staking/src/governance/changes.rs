@@ -77,7 +77,7 @@ impl Changes {
         let rules_at = book.reward_rules.unwrap_or_default();
         let applicants = decided_provider_proposals(&calls, book.provider_registry);
         let (tokens, terms, rules, applicants) = tokio::try_join!(
-            Tokens::load(chain),
+            Box::pin(Tokens::load(chain)),
             chain.listed_events(book.payment_tokens, terms),
             chain.listed_events(rules_at, rules),
             chain.listed_events::<ProviderProposed>(book.provider_registry, applicants),

@@ -125,7 +125,7 @@ impl Rewards {
         if query.is_long() {
             self.transactor.report(AccountEvent::Claimable { spon: claimable });
         }
-        let pools = pools(eras, holdings, account).await?;
+        let pools = Box::pin(pools(eras, holdings, account)).await?;
         let earned = query.read().await?;
         if provider.is_none() && liquid.0 + to_delegate.0 != 0 {
             self.transactor.report(AccountEvent::EarningsWithoutProvider);

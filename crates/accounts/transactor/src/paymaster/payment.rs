@@ -75,7 +75,9 @@ impl GasPayment {
             None => Self::Ether,
             Some(Paymaster { token: None, .. }) => Self::Sponsored,
             Some(Paymaster { address, token: Some(token), .. }) => {
-                Self::Token(Box::new(TokenTariff::read(chain, *address, *token).await?))
+                // The box keeps a tariff's concurrent reads out of every future that asks how gas is paid.
+                let tariff = Box::pin(TokenTariff::read(chain, *address, *token)).await?;
+                Self::Token(Box::new(tariff))
             }
         })
     }

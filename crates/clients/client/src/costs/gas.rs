@@ -227,7 +227,7 @@ impl Client {
         let leases: BTreeSet<u64> = leases.iter().copied().collect();
 
         let mut gas = Gas::default();
-        for payer in Box::pin(self.payers_for(wallets)).await? {
+        for payer in self.payers_for(wallets).await? {
             let sent = chain.transactions_of(payer.account, first_block..=u64::MAX, &payer.notes).await?;
             if sent.missing_with_gas > 0 {
                 return Err(Error::new(ErrorKind::Rpc, Gap::Gas { transactions: sent.missing_with_gas }));

@@ -21,7 +21,7 @@ impl ImageNeeds {
             services.iter().any(|service| is_own(&service.image) || service.image == UNBUILT_IMAGE);
         let uploads =
             services.iter().filter_map(|service| BlobDigest::of_image_name(&service.image)).collect();
-        let upload_bytes = Box::pin(own::upload_bytes(client, &uploads)).await.unwrap_or_default();
+        let upload_bytes = own::upload_bytes(client, &uploads).await.unwrap_or_default();
         let model = deployment.order().resources.gpu_model;
         let inspections: Vec<_> = services.iter().map(|service| needs_of(client, service, model)).collect();
         let services = join_all(inspections).await.into_iter().flatten().collect();

@@ -42,7 +42,7 @@ pub(super) async fn build(client: &Client, wanted: &Build, platform: Option<&str
     // BuildKit takes no id after `FROM`, so the result of each step needs a name.
     let tag = format!("{REPOSITORY}:building-{:016x}", rand::random::<u64>());
     let builder = Builder { client, platform, tag: &tag };
-    let built = Box::pin(builder.run_steps(wanted)).await;
+    let built = builder.run_steps(wanted).await;
     // This fails if the first step has failed, and then there is nothing to remove.
     let _ = docker::command(&["rmi", "--no-prune", &tag]).output().await;
     built

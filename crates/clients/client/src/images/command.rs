@@ -39,7 +39,7 @@ impl Client {
         let Some(query) = registry::query(self, image, login) else {
             return Ok(ImageCommand::read(&docker::inspect(image).await?["Config"]));
         };
-        match Box::pin(query.configuration()).await {
+        match query.configuration().await {
             Ok(configuration) => Ok(ImageCommand::read(&configuration["config"])),
             Err(why) => {
                 Err(Error::new(ErrorKind::Failed, format!("cannot read {image} at its registry: {why}")))

@@ -17,7 +17,7 @@ impl Client {
     /// Asks an image's registry which digest its tag has now.
     pub async fn resolve_image(&self, image: &str, login: Option<&Credentials>) -> Resolution {
         match query(self, image, login) {
-            Some(query) => Box::pin(query.resolve()).await,
+            Some(query) => query.resolve().await,
             None => Resolution::Unknown,
         }
     }

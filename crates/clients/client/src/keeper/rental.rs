@@ -128,7 +128,7 @@ impl Rental {
     pub async fn wait(&mut self, order: PendingOrder) -> Result<Option<Deployed>> {
         let outcome = match Box::pin(order.wait()).await {
             Ok(deployed) => Ok(deployed),
-            Err(failure) => match Box::pin(self.recover(failure)).await {
+            Err(failure) => match self.recover(failure).await {
                 Ok(()) => return Ok(None),
                 Err(failure) => Err(failure),
             },
@@ -172,10 +172,10 @@ impl Rental {
         let Ok(Some(words)) = self.words_if_without_bids(&order).await else { return Err(failure) };
         let void = VoidOrder { id: order.id, block: order.block, words };
         let reason = match order.chosen_provider {
-            Some(provider) => Box::pin(self.turn_from(provider, &void)).await,
+            Some(provider) => self.turn_from(provider, &void).await,
             None => {
                 // An auction is repeated only after a lost race.
-                let Some(race) = Box::pin(self.lost_race(&void)).await else { return Err(failure) };
+                let Some(race) = self.lost_race(&void).await else { return Err(failure) };
                 race.to_string()
             }
         };

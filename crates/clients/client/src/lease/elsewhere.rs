@@ -93,7 +93,7 @@ async fn ask(client: &Client, lease: u64) -> Option<LeaseFromElsewhere> {
         Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::Refused) => None,
         // A provider up to 0.3.0 gives the kept volumes of an ended lease, but not its manifest.
         Err(error) if error.is_lease_closed() => {
-            let Ok(Status::Lease(details)) = Box::pin(client.lease(lease).status()).await else {
+            let Ok(Status::Lease(details)) = client.lease(lease).status().await else {
                 return None;
             };
             let why = "it has ended, and its provider's release gives only its files, with `iono cp`";

@@ -68,7 +68,7 @@ impl Lease {
         // back, so it is read first, and given again afterwards.
         let call = ILeaseBook::isCompletionAllowedCall { lease: U256::from(self.id) };
         let may_complete = chain.view_if_present(chain.book.lease_book, call, BlockId::latest()).await?;
-        let step = Box::pin(self.update_step(&words, quote, spec, false)).await?;
+        let step = self.update_step(&words, quote, spec, false).await?;
         sent.push(self.send_as_tenant(step).await?);
         self.client.emit(price_change(&words, rate, token));
         if may_complete == Some(true) {

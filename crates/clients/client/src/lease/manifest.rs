@@ -110,7 +110,7 @@ impl Lease {
         };
         let salted = kept.salted()?;
         if let Some(expected) = expected {
-            let expected = Box::pin(self.with_own_images(expected)).await?;
+            let expected = self.with_own_images(expected).await?;
             let path = &expected.path;
             let deployment = expected.parse()?;
             expected.warn(&self.client, &deployment.warnings);

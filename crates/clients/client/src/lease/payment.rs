@@ -135,10 +135,10 @@ impl Lease {
 
         // Check the rate and the amount. The signer of a spending key can raise a lease's rate, and the key's owner
         // must not pay that rate without having accepted it.
-        let paying_key = Box::pin(self.key_with_record(&words)).await?;
+        let paying_key = self.key_with_record(&words).await?;
         match (max_rate, &paying_key) {
             (Some(max_rate), _) if words.rate() > max_rate => return Err(self.too_dear(token, words.rate())),
-            (None, Some(paying)) => Box::pin(self.check_accepted_rate(paying, &words, token)).await?,
+            (None, Some(paying)) => self.check_accepted_rate(paying, &words, token).await?,
             _ => {}
         }
         approve(token, max_price)?;

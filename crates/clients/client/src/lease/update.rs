@@ -134,7 +134,7 @@ impl Lease {
         let timeout = timeout.unwrap_or_else(|| ROLLOUT_TIMEOUT + manifest.ready_within());
         let chain = self.client.chain();
         let tokens = self.client.tokens_at_feed_prices().await?;
-        let manifest = &Box::pin(self.with_own_images(manifest)).await?;
+        let manifest = &self.with_own_images(manifest).await?;
         let deployment = manifest.deployable(&self.client)?;
         let sender = self.client.sender().await?.address();
         let remote = self.connect(Permission::Write).await?;
@@ -216,7 +216,7 @@ impl Lease {
         // `Client::resume` sends the manifest of each record that is not done, and only the caller may send this one.
         record.done = true;
         let proposal = Proposal { deployment: &deployment, manifest, record: &record, max_rate };
-        Box::pin(self.agree(&remote, &terms, &tokens, proposal, &|_, _| Ok(()))).await.map(drop)
+        self.agree(&remote, &terms, &tokens, proposal, &|_, _| Ok(())).await.map(drop)
     }
 
     /// Stores a manifest, and puts its hash on the chain, with a new price if it needs other resources.
@@ -255,7 +255,7 @@ impl Lease {
             self.client.emit(price_change(&remote.words, rate, token));
             approve(token, added_cost(&remote.words, rate))?;
             let is_price_named = max_rate.is_some();
-            let step = Box::pin(self.update_step(&remote.words, quote, spec, is_price_named)).await?;
+            let step = self.update_step(&remote.words, quote, spec, is_price_named).await?;
             let funds_lock = self.client.lock_funds().await;
             let missing = missing_deposit(chain, &remote.words, rate, &draft.plan.resources, token).await?;
             if !missing.is_zero() {
@@ -280,7 +280,7 @@ impl Lease {
         }
         drop(funds_lock);
         if rate > remote.words.rate() {
-            Box::pin(self.review_renewal()).await;
+            self.review_renewal().await;
         }
         Ok(Agreement { rate, resources_changed: !has_same_resources, transactions: sent })
     }

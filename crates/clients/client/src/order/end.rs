@@ -202,7 +202,7 @@ impl Order {
     async fn close_lease(&self) -> Result<Closed> {
         // Reads go to the newest block whose number the RPC has named, and the match may be in a later one.
         self.client.chain().block_number().await?;
-        Box::pin(self.client.lease(self.id).close_with(ReplicaVolumes::Keep)).await
+        self.client.lease(self.id).close_with(ReplicaVolumes::Keep).await
     }
 }
 

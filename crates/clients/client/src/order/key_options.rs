@@ -173,7 +173,7 @@ impl Client {
         if self.is_public_only() {
             return Ok(Vec::new());
         }
-        Box::pin(self.itemised_prices(manifest, options)).await
+        self.itemised_prices(manifest, options).await
     }
 
     /// A draft of which only token, rate and duration are meant.

@@ -172,7 +172,7 @@ impl PendingOrder {
     /// Waits for the lease, sends the manifest, and waits until the workload answers. After a failure the lease may
     /// go on and be billed: [`Client::resume`] continues, [`Lease::close`](crate::Lease::close) ends it.
     pub async fn wait(mut self) -> Result<Deployed> {
-        let result = self.run_steps().await;
+        let result = Box::pin(self.run_steps()).await;
         if let Some(kind) = result.as_ref().err().map(|failure| failure.kind) {
             self.record_failure(kind).await?;
             self.client.lease(self.id).suggest_mark().await;

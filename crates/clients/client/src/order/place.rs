@@ -118,7 +118,7 @@ impl Client {
         // Complete the options and the manifest: the limits of a spending key, a renewal's period, and images to
         // upload.
         let key = self.key_for(options).await?;
-        let options = &Box::pin(self.fit_options(manifest, options, &tokens, key.as_ref())).await?;
+        let options = &self.fit_options(manifest, options, &tokens, key.as_ref()).await?;
         let manifest = &self.with_own_images(manifest, options).await?;
         let mut deployment = manifest.ordered_for(options.price.duration).deployable(self)?;
         deployment.verified |= options.verified;
@@ -151,10 +151,10 @@ impl Client {
         // The check is skipped if the tenant names the providers, since these may hold an image that no registry has.
         // The images of a prepared manifest were settled when it was prepared.
         if !names_providers && !manifest.is_prepared() {
-            Box::pin(images.require_in_registries(self, manifest, &deployment)).await?;
+            images.require_in_registries(self, manifest, &deployment).await?;
         }
         let mut requirements = Requirements::new(self, &deployment, &open_draft, options.needs, &images);
-        Box::pin(requirements.add_compose_features(self, &deployment, &open_draft, &screening)).await?;
+        requirements.add_compose_features(self, &deployment, &open_draft, &screening).await?;
         let serving =
             features::serving_providers(self, &deployment, &open_draft, &requirements, &screening).await?;
         let mut draft = draft_for(serving)?;
@@ -165,16 +165,14 @@ impl Client {
         // Make the record, by whose salted hash the order can be found again.
         let salted = manifest.with_new_salt(&deployment)?;
         for image in own::used_by(salted.manifest()) {
-            Box::pin(own::require(self, image)).await?;
+            own::require(self, image).await?;
         }
         let record = DeploymentRecord::new(chain, account, &salted, deployment.name.as_deref())?;
 
         self.report_unfinished().await?;
         // A keeper may choose one provider for a direct order. An auction needs at least one provider that can take it.
         let booking = match policy {
-            Some(policy) => {
-                Box::pin(direct::narrow(self, policy, &mut draft, &requirements, &screening)).await?
-            }
+            Some(policy) => direct::narrow(self, policy, &mut draft, &requirements, &screening).await?,
             None => None,
         };
         if booking.is_none() {
@@ -185,7 +183,7 @@ impl Client {
         let payer = match key {
             Some(key) => Payer::Key(Box::new(key)),
             None if self.renewal_plan.is_some() => {
-                Payer::Key(Box::new(Box::pin(self.renewal_key(&draft.token)).await?))
+                Payer::Key(Box::new(self.renewal_key(&draft.token).await?))
             }
             None => Payer::Account { wallet: self.wallet(options.wallet) },
         };

@@ -39,9 +39,7 @@ impl Client {
         options: &OrderOptions,
     ) -> Result<Manifest> {
         let mut preparation = Preparation::start(self, manifest).await?;
-        if preparation.has_private_images()
-            && Box::pin(self.bidders_refuse_uploads(manifest, options)).await?
-        {
+        if preparation.has_private_images() && self.bidders_refuse_uploads(manifest, options).await? {
             preparation.keep_all_names();
         }
         preparation.finish().await

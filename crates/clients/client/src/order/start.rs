@@ -48,7 +48,7 @@ impl PendingOrder {
     /// renewal, lets the provider close a workload that runs once, and uploads the tenant's own images.
     async fn prepare_lease(&mut self, remote: &RemoteLease, manifest: &SaltedManifest) -> Result<()> {
         features::close_if_unserved(&self.client, remote, manifest, &self.images).await?;
-        Box::pin(self.set_up_renewal(&remote.words)).await?;
+        self.set_up_renewal(&remote.words).await?;
         self.receipts.extend(self.client.lease(self.id).allow_completion(manifest).await?);
         let upload_started = Instant::now();
         send_images(&self.client, remote, manifest).await?;

@@ -26,7 +26,7 @@ impl Rollout<'_> {
             return Ok(false);
         }
         // A version may repay gas with the tip of the time of its publication, which can have become too low.
-        if Box::pin(function.has_outdated_tip(function.info.latest)).await? {
+        if function.has_outdated_tip(function.info.latest).await? {
             return Ok(false);
         }
         // A provider's replaced hot key may be a stolen one, and only a new version ends its power to sign.

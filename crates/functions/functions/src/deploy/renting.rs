@@ -57,19 +57,19 @@ struct FittingLeases {
 
 /// The leases of the plan's nodes, in their order. If a node gets none, the leases that no version needs are closed.
 pub(super) async fn rent_nodes(rollout: &Rollout<'_>) -> Result<Vec<u64>> {
-    Box::pin(resume_fitting_orders(rollout)).await?;
+    resume_fitting_orders(rollout).await?;
     let FittingLeases { mut nodes, extensions, unpledged } = find_fitting_leases(rollout).await?;
     let kept: Vec<u64> = nodes.iter().flatten().map(|rented| rented.lease).collect();
     let orders = nodes.len() - kept.len();
     // Nodes are paid for joining a version, unless the planned version runs already.
-    let has_started = orders == 0 && Box::pin(rollout.has_started(&kept)).await?;
+    let has_started = orders == 0 && rollout.has_started(&kept).await?;
     let joining_nodes = if has_started { 0 } else { nodes.len() };
-    Box::pin(rollout.announce(&PlannedSpending { extensions: &extensions, orders, joining_nodes })).await?;
+    rollout.announce(&PlannedSpending { extensions: &extensions, orders, joining_nodes }).await?;
     extend_all(rollout.function.client(), &extensions).await?;
 
     // Order the missing leases: first those of bound nodes, and then the others at drawn providers.
     let has_files = can_get_files(rollout, &nodes).await?;
-    let failure = match Box::pin(order_bound_nodes(rollout, &mut nodes, has_files)).await {
+    let failure = match order_bound_nodes(rollout, &mut nodes, has_files).await {
         Ok(()) => order_missing_leases(rollout, &mut nodes, has_files).await,
         Err(error) => Some(error),
     };
@@ -123,8 +123,7 @@ async fn extend_serving_leases(rollout: &Rollout<'_>, leases: &[OpenLease]) -> R
             providers.push(lease.words.provider);
         }
     }
-    Box::pin(rollout.announce(&PlannedSpending { extensions: &extensions, ..PlannedSpending::default() }))
-        .await?;
+    rollout.announce(&PlannedSpending { extensions: &extensions, ..PlannedSpending::default() }).await?;
     extend_all(function.client(), &extensions).await?;
     Ok(providers)
 }
@@ -374,7 +373,7 @@ fn may_try_another_provider(rollout: &Rollout<'_>, node: usize) -> bool {
 /// Orders one node's lease from one of these providers, and waits until it runs.
 async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<Rented> {
     let Rollout { function, plan, .. } = rollout;
-    Box::pin(rollout.announce_order()).await?;
+    rollout.announce_order().await?;
     let order_options = OrderOptions {
         price: rollout.order_price(),
         providers: ProviderFilter::Allowed(bidders),
@@ -388,7 +387,7 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
     let workload = Workload::new(manifest, order_options);
     // Each order has a keeper of its own. No two nodes have a bidder in common, so the orders need no coordination.
     let mut rental = LeaseKeeper::new(&without_announcements(function.client())).rental(workload);
-    let error = match Box::pin(rental.run(|_| Ok(()))).await {
+    let error = match rental.run(|_| Ok(())).await {
         Ok(deployed) => return Ok(Rented { lease: deployed.lease, provider: deployed.provider }),
         Err(error) => error,
     };

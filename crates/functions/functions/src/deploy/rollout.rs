@@ -38,7 +38,7 @@ impl Rollout<'_> {
         // A node that tried to join while the key had the wallet keeps reporting that refusal for the same version. So
         // a new version is published after borrowing, even if the plan is unchanged.
         let needs_version = !is_published || lender.is_some();
-        let joined = Box::pin(self.publish_and_start(&leases, needs_version, budget, &mut sent)).await;
+        let joined = self.publish_and_start(&leases, needs_version, budget, &mut sent).await;
         // The wallet goes back also after a failure, so `joined` is looked at only afterwards.
         if let Some(key) = lender {
             key.give_back_wallet().await.map_err(|error| {
@@ -47,7 +47,7 @@ impl Rollout<'_> {
         }
         let (version, started) = joined?;
         // If the function renews its leases, mark these as renewing. Their wallet is filled if the owner asked for it.
-        Box::pin(renewal::start(self, &leases)).await?;
+        renewal::start(self, &leases).await?;
 
         // Close the leases that no version needs. Those that an earlier version still needs stay open as `old_leases`,
         // but must not renew for ever.

@@ -168,7 +168,7 @@ impl Leases {
             Some(container) => container.clone(),
             None => {
                 let address = addresses.lock().await.next()?;
-                self.create(&rollout.version, replica.index, &replica.spec, address).await?
+                Box::pin(self.create(&rollout.version, replica.index, &replica.spec, address)).await?
             }
         };
         // The container is added to its lease's firewall rules before it starts.

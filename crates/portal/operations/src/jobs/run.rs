@@ -129,7 +129,7 @@ impl Operations {
         let budget = job.summary().cost.units;
         let run = Run::funded(job, RunMode::Fetch, budget, self.job_queue.hold(U256::ZERO), claim);
         self.register_run(&run);
-        Ok(Box::pin(self.run(run)).await)
+        Ok(self.run(run).await)
     }
 
     /// Saves the job that a request describes, and claims its local paths.
@@ -154,19 +154,19 @@ impl Operations {
             spec.detach(&client, request.duration).await?;
         }
         if let Some(options) = request.image_options(&self.local_access)? {
-            Box::pin(options.apply(&client, &mut spec, &mut settings)).await?;
+            options.apply(&client, &mut spec, &mut settings).await?;
         }
         // Choosing a GPU may also enlarge the machine to suit it, but only if the spec has no budget. So the budget
         // that comes from the limit is written into the spec after this step.
         if let Some(choice) = gpu_choice {
             let min_memory = spec.size.memory.clone();
-            Box::pin(choice.apply_to_job(&client, &mut spec)).await?;
+            choice.apply_to_job(&client, &mut spec).await?;
             if let Some(warning) = choice.warning_of_size(&min_memory, &spec.size) {
                 feed.say(Level::Warning, warning);
             }
         }
         spec.terms.budget = Some(self.token.plain(budget));
-        Ok((Box::pin(self.store.create_with(&client, spec, settings)).await?, claim))
+        Ok((self.store.create_with(&client, spec, settings).await?, claim))
     }
 
     /// Returns the budget of a resumed job, and reserves the part that earlier runs have not taken from the limit.
@@ -214,7 +214,7 @@ impl Operations {
         let mut view = self.view(run.job.status());
         view.status.summary.state = JobState::Running;
         let operations = Arc::clone(self);
-        self.tasks.spawn(async move { Box::pin(operations.run(run)).await });
+        self.tasks.spawn(async move { operations.run(run).await });
         view
     }
 
@@ -253,7 +253,7 @@ impl Operations {
                 run.budget = self.limit.taken(&subject).unwrap_or_default();
                 run.budget_status = BudgetStatus::Held { _holding: holding };
             }
-            let outcome = Box::pin(self.run_once(run)).await;
+            let outcome = self.run_once(run).await;
             let cost = run.job.summary().cost.units;
             self.limit.settle(&subject, cost);
             // This drops the holding, which wakes the jobs that wait.

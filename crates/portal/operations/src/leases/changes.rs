@@ -81,7 +81,7 @@ impl Operations {
             *taken.lock() = max_cost;
             Ok(())
         };
-        let extended = Box::pin(self.client.lease(lease).extend_approved(request.seconds, &approve)).await;
+        let extended = self.client.lease(lease).extend_approved(request.seconds, &approve).await;
         let taken = taken.into_inner();
         match &extended {
             Ok(extended) => {
@@ -137,7 +137,7 @@ impl Operations {
         self.limit.take(subject.clone(), token, budget)?;
 
         let handle = self.client.lease(lease);
-        let failure = match Box::pin(handle.start_renewal(&request.plan(), None)).await {
+        let failure = match handle.start_renewal(&request.plan(), None).await {
             Ok(renewal) => return Ok(Renewal { lease, renewal: Some(renewal) }),
             Err(failure) => failure,
         };

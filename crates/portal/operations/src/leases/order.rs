@@ -88,7 +88,7 @@ impl Operations {
         let closes_failed_lease = is_temporary || snapshot.is_some();
 
         let terms = PlacingTerms { reserved, is_temporary, closes_failed_lease };
-        let (id, deployed) = Box::pin(self.order_until_deployed(&mut rental, terms)).await?;
+        let (id, deployed) = self.order_until_deployed(&mut rental, terms).await?;
 
         let max_final_cost = deployed.cost_at_end.units + renewal_budget.unwrap_or_default();
         // Give back only the excess of this request. Other requests may have paid for this lease meanwhile, and that
@@ -118,7 +118,7 @@ impl Operations {
         terms: PlacingTerms,
     ) -> Result<(u64, Deployed)> {
         loop {
-            let pending = Box::pin(self.place(rental, terms.reserved)).await?;
+            let pending = self.place(rental, terms.reserved).await?;
             let id = pending.id();
             if terms.is_temporary {
                 self.temporary_leases.lock().insert(id);

@@ -137,7 +137,7 @@ impl LeaseRequest {
             }
             None => {
                 let service = self.service(client, &price).await?;
-                let prepared = template.insert(Box::pin(service.prepare(client)).await?);
+                let prepared = template.insert(service.prepare(client).await?);
                 price.duration = Some(service.terms.duration);
                 price.max_rate = Some(price.max_rate.or(prepared.max_rate.clone()).ok_or_else(no_price)?);
                 Manifest::from_text(&prepared.text)
@@ -218,7 +218,7 @@ impl LeaseRequest {
             choice.sizes_cpus = self.cpus.is_none();
             choice.sizes_memory = self.memory.is_none();
             choice.sizes_disk = self.disk.is_none();
-            Box::pin(choice.apply_to_service(client, &mut service)).await?;
+            choice.apply_to_service(client, &mut service).await?;
         }
         Ok(service)
     }

@@ -21,7 +21,7 @@ async fn report(
     Query(query): Query<CostQuery>,
 ) -> Answered<CostReport> {
     #[cfg_attr(not(feature = "storage"), expect(unused_mut, reason = "only vaults get names here"))]
-    let (mut costs, grouping) = Box::pin(query.read(&client, &portal.machine.job_store()?)).await?;
+    let (mut costs, grouping) = query.read(&client, &portal.machine.job_store()?).await?;
     #[cfg(feature = "storage")]
     if grouping.by_name
         && costs.has(iono_client::costs::Service::Storage)

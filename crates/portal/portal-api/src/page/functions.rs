@@ -87,12 +87,12 @@ async fn show(
     if !is_connected {
         function.budgets.clear();
     }
-    let mut findings = Box::pin(found.findings_from(&function, &life)).await?;
+    let mut findings = found.findings_from(&function, &life).await?;
     let mut terminal_budgets = Vec::new();
     if let Some(terminal) = terminal {
         let seen_by_terminal = terminal.find(&id.to_string()).await?;
         terminal_budgets = seen_by_terminal.budgets().await?;
-        findings.extend(Box::pin(seen_by_terminal.findings_of_budgets()).await?);
+        findings.extend(seen_by_terminal.findings_of_budgets().await?);
     }
     Ok(Json(FunctionDetails { function, life, backlog, terminal_budgets, findings }))
 }

@@ -73,11 +73,11 @@ impl KeyAction {
 
     pub(super) async fn run(self, operations: Arc<Operations>, job: Arc<Job>) -> Result<Value> {
         match self {
-            Self::Deploy(lease) => Box::pin(lease.rent(&operations, job)).await,
+            Self::Deploy(lease) => lease.rent(&operations, job).await,
             Self::Update { lease, manifest, max_rate } => {
                 let request =
                     UpdateRequest { manifest: Some(manifest), max_rate, ..UpdateRequest::default() };
-                let updated = Box::pin(operations.update_lease(lease, request)).await?;
+                let updated = operations.update_lease(lease, request).await?;
                 if let Some(Change { problem: Some(problem), .. }) = &updated.change {
                     job.say(Level::Warning, problem.to_string());
                 }
@@ -102,35 +102,35 @@ impl KeyAction {
             }
             Self::StartService { name, service } => {
                 require_free_name(&operations, &name).await?;
-                let started = Box::pin(operations.start_service(&name, *service)).await?;
+                let started = operations.start_service(&name, *service).await?;
                 warn(&job, &started.status.warnings);
                 document(started)
             }
             Self::ScaleService { name, replicas } => {
                 let request = ScaleRequest { replicas, no_wait: true };
-                document(Box::pin(operations.scale_service(&name, request)).await?)
+                document(operations.scale_service(&name, request).await?)
             }
             Self::EndService { name } => {
-                let ended = Box::pin(operations.end_service(&name, DownOptions::default())).await?;
+                let ended = operations.end_service(&name, DownOptions::default()).await?;
                 job.say(Level::Note, format!("{} {} are back in your account", ended.returned, ended.token));
                 warn(&job, &ended.warnings);
                 document(ended)
             }
-            Self::StopJob { job } => document(Box::pin(operations.stop_job(&job)).await?),
+            Self::StopJob { job } => document(operations.stop_job(&job).await?),
             Self::ResumeJob { job, budget } => {
                 let request = ResumeRequest { budget: Some(budget), only_fetch: false };
-                document(Box::pin(operations.resume_job(&job, request)).await?)
+                document(operations.resume_job(&job, request).await?)
             }
-            Self::CancelJob { job } => document(Box::pin(operations.cancel_job(&job)).await?),
+            Self::CancelJob { job } => document(operations.cancel_job(&job).await?),
             Self::TakeSnapshot { lease, vault } => {
                 let request = TakeSnapshotRequest { vault, ..TakeSnapshotRequest::default() };
-                let taken = Box::pin(operations.take_snapshot(lease, request)).await?;
+                let taken = operations.take_snapshot(lease, request).await?;
                 job.say(Level::Note, format!("the snapshot {} is stored", taken.stored.snapshot));
                 warn(&job, &taken.warnings);
                 document(taken)
             }
             Self::RemoveSnapshot { series, number, vault } => {
-                document(Box::pin(operations.remove_snapshot(&series, number, VaultChoice { vault })).await?)
+                document(operations.remove_snapshot(&series, number, VaultChoice { vault }).await?)
             }
             Self::RevokeSpendingKey { name } => spending_keys::revoke(operations.client(), &name).await,
         }

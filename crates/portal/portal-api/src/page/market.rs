@@ -138,7 +138,7 @@ async fn check(
     State(portal): State<Arc<Portal>>,
     Json(manifest): Json<ManifestInput>,
 ) -> Answered<ManifestCheck> {
-    Ok(Json(manifest.decode()?.check(portal.reader(Address::ZERO)).await))
+    Ok(Json(Box::pin(manifest.decode()?.check(portal.reader(Address::ZERO))).await))
 }
 
 #[derive(Deserialize)]

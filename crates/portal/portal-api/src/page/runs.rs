@@ -98,7 +98,7 @@ async fn news(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answ
     let client = portal.tenant(account).await?;
     // Providers answer only while the certificate that `iono` has saved is valid. So a failure is ignored, and the
     // status keeps what the chain has told.
-    drop(Box::pin(status.refresh(&client)).await);
+    drop(status.refresh(&client).await);
     let findings = status.findings(unix_now());
     Ok(Json(JobNews {
         summary: status.summary,

@@ -72,7 +72,7 @@ struct Work {
 impl DataJob {
     /// Takes a step. Without one, it only reads the vault and sees whether that takes writes.
     pub(super) async fn run(self, step: Option<Step>) -> DataOutcome {
-        let mut work = match Box::pin(self.open()).await {
+        let mut work = match self.open().await {
             Ok(work) => work,
             Err(failure) => return DataOutcome { failure: Some(failure), ..DataOutcome::default() },
         };
@@ -206,7 +206,7 @@ impl Work {
 
     /// Stores a snapshot of a lease's volumes, and notes it as the latest.
     async fn take(&mut self, lease: LeaseId, method: &Method) -> Result<(), TakeError> {
-        let taken = Box::pin(take(&self.series, &self.job.client.lease(lease.0), method, &|_| {})).await?;
+        let taken = take(&self.series, &self.job.client.lease(lease.0), method, &|_| {}).await?;
         tracing::info!(lease = lease.0, snapshot = %taken.name(), bytes = taken.bytes, "a snapshot is stored");
         self.holdings.latest = Some(taken);
         Ok(())

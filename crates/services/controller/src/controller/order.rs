@@ -97,7 +97,7 @@ pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<Pl
         ..OrderOptions::default()
     };
     let bidders = async {
-        let suitable = Box::pin(client.suitable_providers(&manifest, &options)).await?;
+        let suitable = client.suitable_providers(&manifest, &options).await?;
         choose_bidders(connection, &plan, &suitable).await
     };
     options.providers = bidders.await.map_err(|error| OrderFailure { error, may_be_mined: false })?;

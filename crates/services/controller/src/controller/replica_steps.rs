@@ -91,9 +91,9 @@ pub(super) async fn deliver(
             // This controller holds the folder's lock, so the process that wrote the record does not work on it any
             // more, even if another process has the same id now.
             record.process = None;
-            Box::pin(client.resume_records(vec![record], timeout)).await.map(drop)
+            client.resume_records(vec![record], timeout).await.map(drop)
         }
-        _ if has_lost_manifest => Box::pin(lease.send_manifest(None)).await.map(drop),
+        _ if has_lost_manifest => lease.send_manifest(None).await.map(drop),
         _ => Ok(()),
     }
 }

@@ -91,7 +91,11 @@ impl Controller {
         let price = order_price(connection.key.token().id, max_rate, &self.description.replicas.times);
         let lease = connection.client.lease(id.0);
         self.jobs.start(Job::Update(id), async move {
-            Outcome::Staged(id, version, lease.stage_update(&manifest, price.max_rate.as_deref()).await)
+            Outcome::Staged(
+                id,
+                version,
+                Box::pin(lease.stage_update(&manifest, price.max_rate.as_deref())).await,
+            )
         });
     }
 
@@ -120,7 +124,7 @@ impl Controller {
         tracing::info!(lease = id.0, "replacing the containers that have changed; requests wait");
         let lease = connection.client.lease(id.0);
         self.jobs.start(Job::SendManifest(id), async move {
-            Outcome::Delivered(id, Box::pin(lease.send_manifest(None)).await.map(drop))
+            Outcome::Delivered(id, lease.send_manifest(None).await.map(drop))
         });
     }
 

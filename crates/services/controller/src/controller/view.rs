@@ -142,7 +142,7 @@ async fn read_all(connection: &Connection, search: Search) -> Result<View> {
         token: key.token().clone(),
         gas,
         gas_costs,
-        dollar_rates: Box::pin(connection.dollar_rates()).await,
+        dollar_rates: connection.dollar_rates().await,
         order_count: listed.order_count,
         searched: search.ids,
         draining_providers: draining_providers(chain, &orders).await?,

@@ -112,7 +112,7 @@ impl Funding {
         let kept_signer = if host.is_new { None } else { state.and_then(|state| state.signer) };
         funding.missing_gas = funding.lacking_gas(&funder, kept_signer).await?;
         if funding.payments().is_some() {
-            Box::pin(funding.count_in_dollars(owners_gas(draft, host))).await?;
+            funding.count_in_dollars(owners_gas(draft, host)).await?;
         }
         Ok(funding)
     }

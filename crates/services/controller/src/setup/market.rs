@@ -22,7 +22,7 @@ const DOLLAR: u128 = 100_000_000;
 
 /// What an order would reserve. No provider is asked.
 pub(crate) async fn quote(client: &Client, manifest: &Manifest, price: Price) -> Result<Quote> {
-    Box::pin(client.quote(manifest, &QuoteOptions { price, blocks: 0, timeout: None })).await
+    client.quote(manifest, &QuoteOptions { price, blocks: 0, timeout: None }).await
 }
 
 /// The price that a file states, in the payer's token.
@@ -54,7 +54,7 @@ pub(super) async fn check(
     description: &Description,
 ) -> Result<(Vec<String>, Option<ListedPrice>)> {
     let (client, manifest, options) = order_of(payer, description);
-    let suitable = Box::pin(client.suitable_providers(&manifest, &options)).await?;
+    let suitable = client.suitable_providers(&manifest, &options).await?;
     if suitable.is_empty() {
         return Err(Error::new(
             ErrorKind::NoMatch,
@@ -96,7 +96,7 @@ async fn listed_prices(
     manifest: &Manifest,
     options: &OrderOptions,
 ) -> Result<Vec<ListedPrice>> {
-    Box::pin(client.itemised_prices(manifest, options)).await
+    client.itemised_prices(manifest, options).await
 }
 
 /// The client, manifest and options with which one replica would be ordered.

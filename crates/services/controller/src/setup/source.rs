@@ -72,7 +72,7 @@ pub(super) async fn prepare(
     let price = Price { token: Some(token.to_string()), ..Price::default() };
     let order =
         OrderOptions { price, region: wanted.region, verified: wanted.verified, ..OrderOptions::default() };
-    let mut prepared = Box::pin(client.prepare_manifest(&manifest, &order)).await?;
+    let mut prepared = client.prepare_manifest(&manifest, &order).await?;
     prepared.placement.verified |= wanted.verified;
     if let Some(region) = wanted.region {
         prepared.placement.region = region;

@@ -26,8 +26,8 @@ pub(super) async fn read(client: &Client, part: Part) -> Result<Vec<Function>> {
 
 async fn read_one(function: &iono_functions::Function, part: Part) -> Result<Function> {
     let findings = match part {
-        Part::Nodes => Box::pin(function.findings()).await?,
-        Part::Budgets => Box::pin(function.findings_of_budgets()).await?,
+        Part::Nodes => function.findings().await?,
+        Part::Budgets => function.findings_of_budgets().await?,
     };
     Ok(Function { name: function.name(), findings })
 }

@@ -20,7 +20,7 @@ async fn read_one(client: &Client, store: &JobStore, mut status: JobStatus) -> R
         return Ok(None);
     }
     // A provider that does not answer is a finding of its own.
-    let is_refreshed = Box::pin(status.refresh(client)).await.is_ok();
+    let is_refreshed = status.refresh(client).await.is_ok();
     Ok(Some(Job {
         findings: is_refreshed.then(|| status.findings(unix_now())),
         has_process: status.summary.state == JobState::Running,

@@ -43,7 +43,7 @@ impl<'a> Download<'a> {
             let commits = holder.commits(after).await.map_err(|error| Code::Unavailable.because(error))?;
             download.add(&commits)?;
         }
-        Box::pin(download.install()).await
+        download.install().await
     }
 
     pub(crate) fn begin(index: &'a Index, snapshot: Snapshot) -> Result<Self, ServiceError> {

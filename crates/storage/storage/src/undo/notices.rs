@@ -47,7 +47,7 @@ pub(crate) async fn update(vault: &Vault) -> Result<()> {
     if !undo_marker::is_set(&vault.index().pool).await? {
         return Ok(());
     }
-    let upkeep = Box::pin(compare(vault)).await?;
+    let upkeep = compare(vault).await?;
     let mut changes = Vec::new();
     changes.extend(upkeep.withdraw.chunks(PAGE_ITEMS).map(|page| NoticeChange::Withdraw(page.to_vec())));
     changes.extend(upkeep.give.chunks(PAGE_ITEMS).map(|page| NoticeChange::Give(page.to_vec())));
@@ -55,7 +55,7 @@ pub(crate) async fn update(vault: &Vault) -> Result<()> {
         vault.indexer().change_notices(&change).await.map_err(|error| vault.terms.indexer_failure(error))?;
     }
     for page in upkeep.free.chunks(PAGE_ITEMS) {
-        Box::pin(free(vault, page)).await?;
+        free(vault, page).await?;
     }
     *vault.notices_compared_at.lock() = Some(Instant::now());
     match count_in_use(vault, upkeep.withdraw).await? {
