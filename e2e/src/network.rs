@@ -51,6 +51,18 @@ pub struct Matchmaker {
     pub key: PrivateKeySigner,
     /// URL of its health and metrics server.
     pub metrics: String,
+    instance: Instance,
+}
+
+impl Matchmaker {
+    /// Starts it again after its process has ended.
+    ///
+    /// # Errors
+    /// When it does not become ready.
+    pub async fn run(&mut self) -> Result<()> {
+        self.daemon = self.instance.run().await?;
+        Ok(())
+    }
 }
 
 impl Network {
@@ -239,7 +251,7 @@ impl Network {
         let instance = self.configure_daemon(Program::Matchmaker, name, &key).await?;
         instance.configure(extra)?;
         let daemon = instance.run().await?;
-        Ok(Matchmaker { daemon, key, metrics: instance.telemetry })
+        Ok(Matchmaker { daemon, key, metrics: instance.telemetry.clone(), instance })
     }
 }
 

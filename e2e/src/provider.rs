@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
+use iono_testkit::daemon::Launch;
 use iono_testkit::deviations::BLOCK_SECONDS;
 use iono_testkit::{Daemon, Instance, Keystore, Program, ProviderListeners, free_port};
 
@@ -92,6 +93,9 @@ pub struct TestProvider {
     pub engine: Engine,
     /// Label selector of all its objects in the engine.
     pub label: String,
+    /// A shell script that runs in place of this build's program, such as one that starts an earlier release. Its
+    /// arguments are that program and the command line.
+    pub launch_script: Option<String>,
     instance: Instance,
     owner_keystore: Keystore,
     daemon: Option<Daemon>,
@@ -144,6 +148,7 @@ impl Network {
             metrics: instance.telemetry.clone(),
             engine: self.engine,
             label: String::new(),
+            launch_script: None,
             instance,
             owner_keystore,
             daemon: None,
@@ -165,7 +170,11 @@ impl Network {
         Ok(provider)
     }
 
-    async fn register(&self, provider: &mut TestProvider) -> Result<()> {
+    /// Registers and stakes a prepared provider with its own commands.
+    ///
+    /// # Errors
+    /// When a command fails.
+    pub async fn register(&self, provider: &mut TestProvider) -> Result<()> {
         let stake = provider.plan.stake;
         self.give_spon(provider.owner_key.address(), stake.into()).await?;
         let registered = provider.as_owner(&["register"]).await?;
@@ -195,7 +204,19 @@ impl TestProvider {
     /// # Errors
     /// With its output when it fails.
     pub async fn json(&self, args: &[&str]) -> Result<serde_json::Value> {
-        self.instance.json(args).await
+        let output = self.launch().arg("--json").args(args).output().await?;
+        let printed = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
+        let command = args.join(" ");
+        ensure!(output.status.success(), "provider {command} failed:\n{printed}");
+        serde_json::from_slice(&output.stdout)
+            .with_context(|| format!("provider {command} printed no JSON:\n{printed}"))
+    }
+
+    fn launch(&self) -> Launch {
+        match &self.launch_script {
+            Some(script) => self.instance.launch_through(script),
+            None => self.instance.launch(),
+        }
     }
 
     /// Runs a command with the owner's key.
@@ -212,7 +233,7 @@ impl TestProvider {
     /// # Errors
     /// With its log when it does not become ready.
     pub async fn run(&mut self) -> Result<()> {
-        let daemon = self.daemon.insert(self.instance.start(None)?);
+        let daemon = self.daemon.insert(self.launch().arg("run").start()?);
         self.instance.until_ready(daemon).await
     }
 
@@ -221,7 +242,7 @@ impl TestProvider {
     /// # Errors
     /// When the binary does not start.
     pub fn start(&mut self) -> Result<()> {
-        self.daemon = Some(self.instance.start(None)?);
+        self.daemon = Some(self.launch().arg("run").start()?);
         Ok(())
     }
 
@@ -230,7 +251,7 @@ impl TestProvider {
     /// # Errors
     /// When it cannot be started.
     pub fn start_until(&mut self, fail_point: &str) -> Result<()> {
-        self.daemon = Some(self.instance.start(Some(fail_point))?);
+        self.daemon = Some(self.launch().arg("run").failpoint(fail_point).start()?);
         Ok(())
     }
 

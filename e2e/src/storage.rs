@@ -85,7 +85,11 @@ impl StorageNetwork {
         Ok(storage)
     }
 
-    async fn without_holders(network: Network, silence: u64) -> Result<Self> {
+    /// Starts the indexer alone, for a test that sets up the holders and their providers itself.
+    ///
+    /// # Errors
+    /// When it does not start.
+    pub async fn without_holders(network: Network, silence: u64) -> Result<Self> {
         let owner = network.tenant("owner").await?;
         let address: Address = text(&owner.json(&["wallet", "show"]).await?, "/address")?.parse()?;
         let changes = [("silence_seconds", silence.to_string()), ("owners", format!("['{address}']"))];
@@ -94,7 +98,11 @@ impl StorageNetwork {
         Ok(Self { holders: Vec::new(), providers: Vec::new(), listings: Vec::new(), indexer, owner, network })
     }
 
-    async fn init_holder(&self, provider: u32) -> Result<ServiceDaemon> {
+    /// Sets up the holder of a provider, without starting it.
+    ///
+    /// # Errors
+    /// When a setting is wrong.
+    pub async fn init_holder(&self, provider: u32) -> Result<ServiceDaemon> {
         let changes = [("provider", provider.to_string())];
         init(&self.network, Program::Holder, &format!("holder-{provider}"), &changes).await
     }
