@@ -14,6 +14,7 @@ mod large_market;
 mod lease;
 mod manifests;
 mod monitoring;
+mod month;
 mod quorum;
 #[cfg(feature = "released")]
 mod released;

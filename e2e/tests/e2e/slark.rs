@@ -1,6 +1,6 @@
 //! The checks of providers, and the rewards that follow from them.
 
-mod challenges;
+pub(crate) mod challenges;
 mod eras;
 mod fast_chain;
 mod spot_checks;

@@ -25,14 +25,14 @@ async fn until<T>(what: &str, logs: impl Fn() -> String, check: impl AsyncFn() -
 }
 
 /// The provider's newest challenge, if it is that of this slot.
-pub(super) async fn challenge_of(provider: &TestProvider, slot: u64) -> Option<serde_json::Value> {
+pub(crate) async fn challenge_of(provider: &TestProvider, slot: u64) -> Option<serde_json::Value> {
     Some(provider.json(&["status"]).await.ok()?["challenges"][0].clone())
         .filter(|challenge| challenge["slot"] == slot)
 }
 
 /// Lets a provider's challenge run before the containers of other tests. A proof counts the work of real seconds, and a
 /// provider gives it only the time that no other container wants.
-pub(super) async fn prefer_solver(network: &Network, provider: &TestProvider) {
+pub(crate) async fn prefer_solver(network: &Network, provider: &TestProvider) {
     let owner = container::owner(&network.book, ProviderId(provider.id));
     let filter = format!("label=network.ionosphere.owner={owner}");
     let solver = docker::run(&["ps", "--quiet", "--filter", &filter]).await.unwrap();
