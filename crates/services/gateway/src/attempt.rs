@@ -85,7 +85,7 @@ pub(crate) async fn attempt(request: &Outgoing, member: &Member) -> Result<Respo
         let connection = match idle.take() {
             Some(connection) => connection,
             // Its future is large and seldom needed, so it is kept out of this one.
-            None => open(request.worker, member).await.map_err(Failure::NotSent)?,
+            None => Box::pin(open(request.worker, member)).await.map_err(Failure::NotSent)?,
         };
         // The replica may have closed the idle connection just as it was reused, which is no fault. So the loop tries
         // once more with a new connection, if that is safe for the request.

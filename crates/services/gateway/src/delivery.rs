@@ -127,7 +127,7 @@ impl<'a> Delivery<'a> {
             }
             if self.running.is_empty() {
                 // Its future is large and seldom needed, so it is kept out of this one.
-                let Some(slot) = self.next_slot().await? else { return self.give_up() };
+                let Some(slot) = Box::pin(self.next_slot()).await? else { return self.give_up() };
                 self.start_again(slot);
             }
         }

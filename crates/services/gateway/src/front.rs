@@ -136,7 +136,8 @@ impl Front {
         let tolerance = Tolerance { unhealthy: true, draw: true };
         let slot = match rotation.pick(&[], tolerance, arrived) {
             Some(slot) => slot,
-            None => rotation.wait_for_slot(&visit, limits.deadline).await?,
+            // Its future is large and seldom needed, so it is kept out of this one.
+            None => Box::pin(rotation.wait_for_slot(&visit, limits.deadline)).await?,
         };
         // The body is read only now, so the places at replicas also limit the memory for bodies.
         let upload = Upload::receive(body, config.max_body_bytes).await?;

@@ -95,7 +95,8 @@ impl SliceStore {
     pub(crate) async fn read(&self, slice: &Slice, range: Range<u32>) -> Result<Bytes> {
         let read = match read_slice(self.holders(), slice, range.clone()).await {
             Ok(data) => return Ok(data),
-            Err(error) => self.read_again(slice, range, error).await,
+            // Its future is large and seldom needed, so it is kept out of this one.
+            Err(error) => Box::pin(self.read_again(slice, range, error)).await,
         };
         read.map_err(|error| match error.code {
             Code::Unpaid => error.into(),
