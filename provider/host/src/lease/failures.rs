@@ -13,7 +13,7 @@ use iono_runtime::RuntimeError;
 use iono_time::Timestamp;
 
 use super::actions::StepError;
-use super::next::FailureCause;
+use super::next::{FailureCause, LeaseSnapshot, ManifestState};
 use crate::health_checks::trials::{self, Outcome};
 use crate::market::lease::{FailureDetail, FailureKind, WorkloadFailure};
 use crate::node::HostNode;
@@ -148,6 +148,15 @@ fn machine_cause(detail: Option<FailureDetail>, evidence: Evidence) -> FailureCa
     } else {
         FailureCause::Unexplained
     }
+}
+
+/// Whether a lease shows that the machine is broken, which stops all bids. A failure clears only when a start is tried
+/// again, and none is tried for a held lease or without the present manifest. If those counted, one tenant could keep
+/// the provider from bidding.
+pub(super) fn shows_broken_machine(now: &LeaseSnapshot) -> bool {
+    let engine_fails = now.failing.is_some_and(|failing| failing.cause == FailureCause::Engine);
+    let is_retried = now.manifest == ManifestState::Current && !now.has_completed && !now.is_held;
+    engine_fails && is_retried && !now.has_processes
 }
 
 #[cfg(test)]

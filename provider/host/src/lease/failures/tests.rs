@@ -1,6 +1,7 @@
 //! From an engine's error and the evidence to the cause.
 
 use super::*;
+use crate::lease::next::tests::failing;
 
 fn cannot_start() -> RuntimeError {
     RuntimeError::CannotStart { service: "web".to_owned(), reason: "why".to_owned() }
@@ -53,4 +54,19 @@ fn a_container_that_never_starts_ends_like_one_that_crashes() {
     assert_eq!(cause(&failure, Evidence::default(), 11), FailureCause::NotServing);
     let old_replicas_serve = Evidence { has_processes: true, ..Evidence::default() };
     assert_eq!(cause(&failure, old_replicas_serve, 10), FailureCause::NotServing);
+}
+
+#[test]
+fn only_a_failure_that_is_retried_stops_the_bids() {
+    let broken = failing(FailureCause::Engine);
+    for (now, expected) in [
+        (broken.clone(), true),
+        (failing(FailureCause::NotServing), false),
+        (LeaseSnapshot { has_processes: true, ..broken }, false),
+        (LeaseSnapshot { is_held: true, ..broken }, false),
+        (LeaseSnapshot { has_completed: true, ..broken }, false),
+        (LeaseSnapshot { manifest: ManifestState::Outdated, ..broken }, false),
+    ] {
+        assert_eq!(shows_broken_machine(&now), expected, "{now:?}");
+    }
 }

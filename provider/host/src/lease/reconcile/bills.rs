@@ -26,8 +26,9 @@ use crate::faults::Subject;
 use crate::lease::abuse::AbuseRecord;
 use crate::lease::abuse::billing::CutLease;
 use crate::lease::downtime::EndingPause;
+use crate::lease::failures::shows_broken_machine;
 use crate::lease::gathering::{GatheringTerms, gather};
-use crate::lease::next::{FailureCause, LeaseSnapshot, ManifestState, Timeouts};
+use crate::lease::next::{LeaseSnapshot, Timeouts};
 use crate::lease::workload::WorkloadState;
 use crate::lease::{actions, billing, downtime, refund};
 use crate::market::lease::{Downtime, Lease, LeaseFacts};
@@ -206,11 +207,7 @@ impl Reconciler {
 
     /// Remembers whether the lease shows that this machine is broken.
     pub(super) fn note_breakage(&self, lease: &Lease, now: &LeaseSnapshot) {
-        let engine_fails = now.failing.is_some_and(|failing| failing.cause == FailureCause::Engine);
-        // A broken machine stops all bids. Without the present manifest no start is tried, so the failure would never
-        // clear, and one tenant could keep the provider from bidding.
-        let is_retried = now.manifest == ManifestState::Current && !now.has_completed;
-        let failure = lease.failure.as_ref().filter(|_| engine_fails && is_retried && !now.has_processes);
+        let failure = lease.failure.as_ref().filter(|_| shows_broken_machine(now));
         // The reason for not bidding is public, and an error about one service may quote its command.
         let failure = failure.filter(|failure| failure.subject.is_none());
         self.progress().entry(lease.id).or_default().breakage =
