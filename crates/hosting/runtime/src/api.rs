@@ -52,7 +52,8 @@ pub trait Runtime: Send + Sync {
     /// # Errors
     /// [`RuntimeError::ImageUnavailable`], [`RuntimeError::NoSpace`], [`RuntimeError::Refused`] (nothing was
     /// changed), [`RuntimeError::NotReady`] (started, but not ready in time; in an update the old replicas keep
-    /// running), [`RuntimeError::CannotStart`], [`RuntimeError::DataMissing`] (nothing was changed).
+    /// running), [`RuntimeError::CannotStart`], [`RuntimeError::DataMissing`] (nothing was changed),
+    /// [`RuntimeError::NotFound`] (a container was removed from outside while it started).
     async fn apply(&self, workload: &Workload, endpoints: &dyn EndpointUpdater) -> Result<(), RuntimeError>;
 
     /// Everything that this owner has on the engine, found without any state of this process.

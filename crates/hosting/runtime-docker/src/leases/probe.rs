@@ -225,18 +225,20 @@ pub(super) async fn wait_ready(
 
         // An exit can end the wait: with success if the container has completed its work, or else as a failure.
         let history = events.histories.get(&container.id).unwrap_or_default();
-        match judge_exits(container, &history) {
-            ExitOutcome::KeepWaiting => {}
+        let failure = match judge_exits(container, &history) {
             ExitOutcome::Completed => return Ok(()),
-            ExitOutcome::Failed(reason) => return Err(not_ready(reason)),
-        }
-        if last_state_check.elapsed() >= STATE_CHECK_INTERVAL {
-            require_alive(service, present_state(engine, container).await?)?;
+            ExitOutcome::Failed(reason) => Some(reason),
+            ExitOutcome::KeepWaiting if timed_out => {
+                let waited = humantime::format_duration(container.ready_within);
+                Some(format!("{why_not} after {waited}; {READY_TIME_HINT}"))
+            }
+            ExitOutcome::KeepWaiting => None,
+        };
+        // A removal kills the container, which looks like any exit. So the engine is asked before the tenant is blamed.
+        if failure.is_some() || last_state_check.elapsed() >= STATE_CHECK_INTERVAL {
+            let state = present_state(engine, container).await?;
+            may_keep_waiting(service, state, failure)?;
             last_state_check = Instant::now();
-        }
-        if timed_out {
-            let waited = humantime::format_duration(container.ready_within);
-            return Err(not_ready(format!("{why_not} after {waited}; {READY_TIME_HINT}")));
         }
         sleep(probe_interval(container, start.elapsed())).await;
     }
@@ -248,17 +250,25 @@ async fn present_state(engine: &Engine, container: &Container) -> Result<Option<
     Ok(all.iter().find(|listed| listed.id == container.id).map(|listed| listed.state))
 }
 
-/// Fails if the engine will not run a container of this service again. The kind of the error decides who pays. A
-/// tenant's process can make its container stay stopped, but only the provider's side can remove a container.
-fn require_alive(service: &str, state: Option<State>) -> Result<(), RuntimeError> {
-    match state {
-        None | Some(State::REMOVING) => Err(RuntimeError::NotFound(format!(
-            "a container of `{service}`, which was removed on the provider's machine; the next try makes it again"
-        ))),
-        Some(State::EXITED | State::DEAD) => Err(RuntimeError::NotReady {
-            service: service.to_owned(),
-            reason: "somebody stopped it; it is started with the next try".to_owned(),
-        }),
-        Some(_) => Ok(()),
+/// Fails if a container of this service will not become ready, by its `state` or by a `failure` that was seen. The kind
+/// of the error decides who pays. A tenant can make its container exit, but only the provider's side can remove it.
+fn may_keep_waiting(
+    service: &str,
+    state: Option<State>,
+    failure: Option<String>,
+) -> Result<(), RuntimeError> {
+    let not_ready = |reason: String| RuntimeError::NotReady { service: service.to_owned(), reason };
+    // A dead container is one that the engine could remove only in part.
+    if matches!(state, None | Some(State::REMOVING | State::DEAD)) {
+        // This can become the public reason for not bidding, so it does not name the tenant's service.
+        let what = "a container, which was removed on the provider's machine; the next try makes it again";
+        return Err(RuntimeError::NotFound(what.to_owned()));
     }
+    if let Some(reason) = failure {
+        return Err(not_ready(reason));
+    }
+    if state == Some(State::EXITED) {
+        return Err(not_ready("somebody stopped it; it is started with the next try".to_owned()));
+    }
+    Ok(())
 }

@@ -10,10 +10,12 @@ use iono_runtime::conformance::image::build as build_image;
 use iono_runtime::conformance::support::eventually;
 use iono_runtime::conformance::{Harness, with_lease};
 use iono_runtime::{
-    ExitReason, Limit, Port, Protocol, ReplicaState, Runtime, RuntimeError, Service, Volume, VolumeKind,
+    ExitReason, Limit, Port, Protocol, ReplicaState, RestartPolicy, Runtime, RuntimeError, Service, Volume,
+    VolumeKind,
 };
 use iono_runtime_docker::{DockerConfig, DockerRuntime};
 use iono_testkit::{DockerFault, DockerProxy};
+use rstest::rstest;
 
 use crate::common::{Docker, IMAGE, config, containers, output, workload};
 
@@ -140,11 +142,15 @@ async fn apply_does_not_wait_for_a_stopped_container() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_container_that_is_removed_while_it_starts_is_not_blamed_on_the_tenant() {
+async fn a_container_that_is_removed_while_it_starts_is_not_blamed_on_the_tenant(
+    #[values(RestartPolicy::Always, RestartPolicy::Never)] restart: RestartPolicy,
+) {
     let docker = Docker::new();
     with_lease(&docker, async |lease| {
         let mut service = web(IMAGE);
+        service.restart = restart;
         service.command = ["/bin/sleep", "1000"].map(str::to_owned).to_vec();
         service.ready_within = UNREACHED_READY_TIMEOUT;
         let desired = workload(lease, "1", service);
