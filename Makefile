@@ -47,5 +47,5 @@ image: ## The container images: provider with node agent, fizz, storage-node and
 bindings: ## Write the Rust bindings anew after a change of the contracts' interfaces
 	@tools/setup test && tools/bindings
 
-mutants: ## Show that the suite notices each listed mutation
-	@tools/setup test && tools/mutants
+mutants: ## Show that the suite notices each listed mutation; PARTS=crates chooses a part
+	@tools/setup test && tools/mutants $(if $(PARTS),--parts $(PARTS))
