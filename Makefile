@@ -1,9 +1,9 @@
 # The main jobs. Each installs what it needs, says what it does and asks nothing.
-.PHONY: help setup build demo devnet package check test test-all soak lint bench bindings mutants image site
+.PHONY: help setup build demo devnet package check test test-all soak lint bench bindings mutants image site release-check
 SHELL := /bin/bash
 
 help: ## This list
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
 
 setup: ## Install what is missing on a Debian machine
 	@tools/setup
@@ -49,3 +49,6 @@ bindings: ## Write the Rust bindings anew after a change of the contracts' inter
 
 mutants: ## Show that the suite notices each listed mutation; PARTS=crates chooses a part
 	@tools/setup test && tools/mutants $(if $(PARTS),--parts $(PARTS))
+
+release-check: ## All that a release has to pass, from a clean clone; continues where it stopped. PARTS="lint soak" chooses parts, MINUTES=170 limits a sitting; also COMMIT and RESULTS
+	@tools/release-check '$(PARTS)' $(if $(COMMIT),--commit '$(COMMIT)') $(if $(RESULTS),--results '$(RESULTS)') $(if $(MINUTES),--minutes '$(MINUTES)')
