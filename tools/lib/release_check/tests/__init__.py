@@ -1,0 +1,1 @@
+"""Tests of the release check. `tools/lint quick` runs them."""
