@@ -53,6 +53,9 @@ async function browse(link, steps, prepare) {
     console.error(error);
     process.exitCode = 1;
   } finally {
+    // The page polls, so a route of the test may be in the middle of a request, which the close would fail.
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+    await context.unrouteAll({ behavior: "ignoreErrors" });
     await browser.close();
   }
 }
