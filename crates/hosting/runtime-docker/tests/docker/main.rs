@@ -17,6 +17,5 @@ mod program;
 mod reboot;
 mod registry;
 mod registry_limits;
-mod start;
 mod traffic;
 mod uploaded;
