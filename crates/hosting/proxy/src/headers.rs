@@ -54,10 +54,12 @@ fn authority<'a>(uri: &'a Uri, headers: &'a HeaderMap) -> Result<&'a str, &'stat
 
 /// Whether a request is gRPC, which needs HTTP/2 and trailers end to end. `grpc-web` does not.
 pub fn is_grpc(version: Version, headers: &HeaderMap) -> bool {
+    if version != Version::HTTP_2 {
+        return false;
+    }
     let kind = headers.get(header::CONTENT_TYPE).map(HeaderValue::as_bytes).unwrap_or_default();
     let rest = kind.strip_prefix(b"application/grpc");
-    version == Version::HTTP_2
-        && rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'+' | b';' | b' ')))
+    rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'+' | b';' | b' ')))
 }
 
 /// Joins cookie fields into one. HTTP/2 may split them (RFC 9113, 8.2.3), HTTP/1.1 allows only one.
@@ -70,33 +72,42 @@ fn join_cookies(headers: &mut HeaderMap) {
     }
 }
 
-const HOP_BY_HOP: [HeaderName; 6] = [
-    header::CONNECTION,
-    HeaderName::from_static("keep-alive"),
-    HeaderName::from_static("proxy-connection"),
-    header::TE,
-    header::TRANSFER_ENCODING,
-    header::UPGRADE,
-];
+fn is_hop_by_hop(name: &HeaderName) -> bool {
+    matches!(
+        name.as_str(),
+        "connection" | "keep-alive" | "proxy-connection" | "te" | "transfer-encoding" | "upgrade"
+    )
+}
 
 /// Removes headers that concern only one connection.
 pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
-    // Most messages have at most one of them, and one pass over the names is faster than a lookup of each.
-    let mut found: Vec<HeaderName> =
-        headers.keys().filter(|name| HOP_BY_HOP.contains(name)).cloned().collect();
-    let listed = headers
-        .get_all(header::CONNECTION)
-        .iter()
-        .filter_map(|value| value.to_str().ok())
-        .flat_map(|value| value.split(',').map(str::trim))
-        .filter(|name| !name.eq_ignore_ascii_case("keep-alive") && !name.eq_ignore_ascii_case("close"))
-        .filter_map(|name| HeaderName::from_bytes(name.as_bytes()).ok())
-        // A client must not be able to remove the fields that give the body's length and the host.
-        .filter(|name| *name != header::CONTENT_LENGTH && *name != header::HOST);
-    found.extend(listed);
-    for name in found {
+    // Most messages have at most one of them, and a pass over the names is faster than a lookup of each.
+    while let Some(name) = headers.keys().find(|name| is_hop_by_hop(name)).cloned() {
+        if name == header::CONNECTION {
+            for listed in listed_in_connection(headers) {
+                headers.remove(listed);
+            }
+        }
         headers.remove(name);
     }
+}
+
+/// The further headers that `Connection` declares to concern only one connection.
+fn listed_in_connection(headers: &HeaderMap) -> Vec<HeaderName> {
+    let is_option =
+        |text: &[u8]| text.eq_ignore_ascii_case(b"keep-alive") || text.eq_ignore_ascii_case(b"close");
+    headers
+        .get_all(header::CONNECTION)
+        .iter()
+        // Nearly every value is one of these words, and need not be split.
+        .filter(|value| !is_option(value.as_bytes()))
+        .filter_map(|value| value.to_str().ok())
+        .flat_map(|value| value.split(',').map(str::trim))
+        .filter(|name| !is_option(name.as_bytes()))
+        .filter_map(|name| HeaderName::from_bytes(name.as_bytes()).ok())
+        // A client must not be able to remove the fields that give the body's length and the host.
+        .filter(|name| *name != header::CONTENT_LENGTH && *name != header::HOST)
+        .collect()
 }
 
 /// The protocol that the client wants to upgrade to, if any (RFC 9110, 7.8).
@@ -215,7 +226,11 @@ mod tests {
     fn strips_what_concerns_one_connection() {
         let mut headers = HeaderMap::new();
         for (name, value) in [
+            ("keep-alive", "timeout=5"),
+            ("connection", "Keep-Alive"),
             ("connection", "close, x-secret, content-length"),
+            ("proxy-connection", "close"),
+            ("transfer-encoding", "chunked"),
             ("x-secret", "1"),
             ("content-length", "5"),
             ("te", "trailers"),

@@ -70,7 +70,8 @@ async fn accept<H: Handler>(
             continue;
         };
         let tls = tls.clone();
-        let draining = draining.clone();
+        // Each request reads this token, and a clone would share its lock with the connections of all cores.
+        let draining = draining.child_token();
         let permit = ConnectionPermit::new(permit, H::CONNECTIONS_METRIC);
         // Deregisters the socket from this runtime, since a worker's runtime serves it.
         let Ok(stream) = stream.into_std() else { continue };
