@@ -4,15 +4,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Request, Response, StatusCode, header, request};
+use http::{Response, StatusCode};
 use hyper::body::Incoming;
 use iono_proxy::body::root_cause;
-use iono_proxy::headers;
-use iono_proxy::request_body::RequestBody;
 
 use crate::backend::InFlight;
 use crate::config::{HttpOptions, RetryCase};
 use crate::connection_pool::{ConnectionMode, ConnectionPool, PooledConnection, SendError};
+use crate::replica_request::ReplicaRequest;
 use crate::routing_error::RoutingError;
 use crate::table::Target;
 
@@ -31,24 +30,20 @@ pub(crate) enum Failure {
 /// Sends the request to a replica and waits for the head of its response.
 pub(crate) async fn attempt(
     connections: &Arc<ConnectionPool>,
-    head: &request::Parts,
-    upload: &Arc<RequestBody>,
+    request: &mut ReplicaRequest<'_>,
     replica: &InFlight,
     target: &Target,
     mode: ConnectionMode,
 ) -> Result<(Response<Incoming>, PooledConnection), Failure> {
     let to = SocketAddr::new(replica.0.ip, target.port);
-    let host = head.headers.get(header::HOST).filter(|_| mode == ConnectionMode::Http2);
-    let uri = headers::replica_uri(&head.uri, host).map_err(|e| Failure::Broken(e.to_string()))?;
-    let mut request = Request::new(upload.attempt());
-    *request.method_mut() = head.method.clone();
-    *request.uri_mut() = uri;
-    *request.headers_mut() = head.headers.clone();
-    upload.activity.touch();
+    let sent = request.attempt().map_err(|error| Failure::Broken(error.to_string()))?;
+    let activity = &request.body.activity;
+    activity.touch();
     let read_timeout = Duration::from_millis(target.options.read_timeout);
     tokio::select! {
-        answer = connections.send(request, to, mode) => answer.map_err(Failure::from),
-        () = upload.activity.wait_until_idle(read_timeout) => Err(Failure::Timeout),
+        biased;
+        answer = connections.send(sent, to, mode) => answer.map_err(Failure::from),
+        () = activity.wait_until_idle(read_timeout) => Err(Failure::Timeout),
     }
 }
 

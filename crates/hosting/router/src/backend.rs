@@ -20,7 +20,7 @@ pub(crate) struct Backend {
     in_flight: AtomicUsize,
     /// Whether the replica no longer belongs to its service.
     removed: AtomicBool,
-    /// Is notified when the replica is removed, and when its last request ends.
+    /// Is notified when the replica is removed, and when its last request ends after that.
     changed: Notify,
     /// When a connection to it last failed, as [`ReplicaPool::elapsed_millis`]; 0 if none has.
     failed_at: AtomicU64,
@@ -33,7 +33,8 @@ pub(crate) struct InFlight(pub(crate) Arc<Backend>);
 
 impl Drop for InFlight {
     fn drop(&mut self) {
-        if self.0.in_flight.fetch_sub(1, SeqCst) == 1 {
+        let was_last = self.0.in_flight.fetch_sub(1, SeqCst) == 1;
+        if was_last && self.0.removed.load(SeqCst) {
             self.0.changed.notify_waiters();
         }
     }
@@ -133,8 +134,7 @@ impl ReplicaPool {
 
     /// The untried replica with the fewest requests in flight. Waits up to `timeout` when there is no replica.
     pub(crate) async fn acquire(&self, tried: &[IpAddr], timeout: Duration) -> Option<InFlight> {
-        let current = Arc::clone(&self.backends.borrow());
-        if let Some(guard) = self.pick(&current, tried) {
+        if let Some(guard) = self.pick(&self.backends.borrow(), tried) {
             return Some(guard);
         }
         let mut backends = self.backends.subscribe();

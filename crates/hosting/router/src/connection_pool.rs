@@ -2,7 +2,7 @@
 //! connection, since a service may close an idle one at the moment of the request, which then could not be
 //! sent again. gRPC uses HTTP/2.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -67,11 +67,11 @@ impl<Sender> IdleConnection<Sender> {
     }
 }
 
-/// The idle connections, by the address of their replica's port.
+/// The idle connections, by the address of their replica's port. Comparing a few addresses is faster than hashing one.
 #[derive(Default)]
 struct IdleConnections {
-    http1: HashMap<SocketAddr, Vec<IdleConnection<Http1Sender>>>,
-    http2: HashMap<SocketAddr, IdleConnection<Http2Sender>>,
+    http1: BTreeMap<SocketAddr, Vec<IdleConnection<Http1Sender>>>,
+    http2: BTreeMap<SocketAddr, IdleConnection<Http2Sender>>,
     /// The task that closes expired connections is running.
     cleanup_running: bool,
 }

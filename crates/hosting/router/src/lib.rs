@@ -20,6 +20,7 @@ mod limit_hit;
 pub mod ports;
 mod protocol;
 mod proxy;
+mod replica_request;
 mod response_body;
 mod router;
 mod routing_error;

@@ -8,11 +8,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::header::{self, HeaderValue};
-use http::{Method, Request, Response, StatusCode, Version, request};
+use http::{Method, Request, Response, StatusCode, Version};
 use hyper::body::{Body, Incoming};
 use hyper::upgrade::OnUpgrade;
-use iono_proxy::request_body::RequestBody;
 use iono_proxy::tls::Certificates;
 use iono_proxy::{Handler, HeadLimits, Peer, copy, headers};
 use metrics::{Counter, counter};
@@ -21,6 +19,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use crate::attempt::{Failure, attempt};
 use crate::backend::{InFlight, Search};
 use crate::connection_pool::{ConnectionMode, ConnectionPool, PooledConnection};
+use crate::replica_request::ReplicaRequest;
 use crate::response_body::{ResponseBody, ResponseGuard};
 use crate::routing_error::{RoutingError, refuse};
 use crate::table::{RoutingTable, Target};
@@ -112,7 +111,9 @@ impl Proxy {
         if request.body().size_hint().lower() > max_body_size {
             return Err(self.over_limit(&host, &target, HttpLimit::BodySize(max_body_size)));
         }
-        self.send(request, peer, &host, &target, permit).await
+        let forwarded = (!self.trust_forwarded).then_some(&peer.forwarded);
+        let mut request = ReplicaRequest::new(request, &host, forwarded, &target.options);
+        self.send(&mut request, &target, permit).await
     }
 
     /// A TLS connection serves only the hosts of the certificate with which it was opened. Without TLS, or without a
@@ -134,49 +135,38 @@ impl Proxy {
     /// Sends the request to a replica, and to further ones until one responds or no retry is allowed.
     async fn send(
         &self,
-        mut request: Request<Incoming>,
-        peer: &Peer,
-        host: &str,
+        request: &mut ReplicaRequest<'_>,
         target: &Target,
         permit: OwnedSemaphorePermit,
     ) -> Result<Response<ResponseBody>, RoutingError> {
+        let host = request.host;
         let options = &target.options;
-        let upgrade =
-            headers::upgrade_of(request.headers()).filter(|_| request.version() == Version::HTTP_11);
-        let client_side = upgrade.is_some().then(|| hyper::upgrade::on(&mut request));
-        let (mut head, body) = request.into_parts();
-        let is_grpc = headers::is_grpc(head.version, &head.headers);
-        self.prepare_headers(&mut head, peer, host, upgrade, is_grpc)?;
-        let mode = connection_mode(&head.method, is_grpc, target);
-
-        let upload =
-            RequestBody::new(body, options.max_body_size, Duration::from_millis(options.send_timeout));
         let mut search = Search::new(self.limits.replica_timeout);
         let mut last_error =
             RoutingError(StatusCode::SERVICE_UNAVAILABLE, "the service has no replica ready".into());
         loop {
             let Some(replica) = search.next(&target.pool).await else { return Err(last_error) };
-            // The body is not stored, so a request whose upload has begun can never be sent again.
-            let may_repeat = head.method.is_idempotent() && !upload.started();
             let has_attempts_left = may_retry(target, &search);
-            let result = self.try_replica(&head, &upload, &replica, target, mode).await;
+            let result = self.try_replica(request, &replica, target).await;
             match result {
                 Ok((answer, connection)) => {
-                    let can_send_again = has_attempts_left && may_repeat && !upload.started();
+                    let can_send_again = has_attempts_left && request.may_repeat();
                     let retries = can_send_again && options.retries_on_status(answer.status().as_u16());
                     if !retries {
                         let guard =
                             ResponseGuard { _replica: replica, _permit: permit, _connection: connection };
+                        let client_side = request.client_side.take();
                         return Ok(self.answer(answer, client_side, guard, options.read_timeout));
                     }
                     last_error = RoutingError(answer.status(), "every replica answered with an error".into());
                 }
-                Err(_) if upload.too_large() => {
+                Err(_) if request.body.too_large() => {
                     return Err(self.over_limit(host, target, HttpLimit::BodySize(options.max_body_size)));
                 }
                 Err(failure) => {
                     record_connect_failure(&failure, &replica, target, &mut search);
-                    let is_retry_allowed = !upload.started() && failure.allows_retry(options, may_repeat);
+                    let is_retry_allowed =
+                        !request.body.started() && failure.allows_retry(options, request.may_repeat());
                     last_error = self.error_response(failure, host, target);
                     if !has_attempts_left || !is_retry_allowed {
                         return Err(last_error);
@@ -191,17 +181,16 @@ impl Proxy {
     /// moment, so the same replica is tried once more over a new one.
     async fn try_replica(
         &self,
-        head: &request::Parts,
-        upload: &Arc<RequestBody>,
+        request: &mut ReplicaRequest<'_>,
         replica: &InFlight,
         target: &Target,
-        mode: ConnectionMode,
     ) -> Result<(Response<Incoming>, PooledConnection), Failure> {
-        let answer = attempt(&self.connections, head, upload, replica, target, mode).await;
+        let mode = request.mode;
+        let answer = attempt(&self.connections, request, replica, target, mode).await;
         let has_reused_connection_broken =
             mode == ConnectionMode::Reuse && matches!(answer, Err(Failure::Broken(_)));
-        if has_reused_connection_broken && !upload.started() {
-            return attempt(&self.connections, head, upload, replica, target, ConnectionMode::New).await;
+        if has_reused_connection_broken && !request.body.started() {
+            return attempt(&self.connections, request, replica, target, ConnectionMode::New).await;
         }
         answer
     }
@@ -225,28 +214,6 @@ impl Proxy {
             HttpLimit::ReadTimeout(_) => StatusCode::GATEWAY_TIMEOUT,
         };
         RoutingError(status, limit.to_string().into())
-    }
-
-    /// Replaces the headers that concern the client's connection by those for the replica's.
-    fn prepare_headers(
-        &self,
-        head: &mut request::Parts,
-        peer: &Peer,
-        host: &str,
-        upgrade: Option<HeaderValue>,
-        is_grpc: bool,
-    ) -> Result<(), RoutingError> {
-        let forwarded = (!self.trust_forwarded).then_some(&peer.forwarded);
-        headers::prepare_for_replica(head, forwarded, upgrade);
-        if is_grpc {
-            head.headers.insert(header::TE, HeaderValue::from_static("trailers"));
-        }
-        if !head.headers.contains_key(header::HOST) {
-            let host =
-                HeaderValue::from_str(host).or_else(|_| refuse(StatusCode::BAD_REQUEST, "bad host"))?;
-            head.headers.insert(header::HOST, host);
-        }
-        Ok(())
     }
 
     /// Turns a replica's response into the client's. After an upgrade, a task copies between both connections.
@@ -277,18 +244,6 @@ impl Proxy {
         headers::strip_hop_by_hop(&mut head.headers);
         head.version = Version::default();
         Response::from_parts(head, ResponseBody::replica(body, Duration::from_millis(read_timeout), guard))
-    }
-}
-
-/// Which connection to a replica a request uses. An idle connection may be closed just as the request is sent, so only
-/// a request that may be repeated reuses one.
-fn connection_mode(method: &Method, is_grpc: bool, target: &Target) -> ConnectionMode {
-    if is_grpc {
-        ConnectionMode::Http2
-    } else if method.is_idempotent() && target.options.retries_enabled() {
-        ConnectionMode::Reuse
-    } else {
-        ConnectionMode::New
     }
 }
 

@@ -23,13 +23,13 @@ pub(crate) struct ResponseGuard {
 
 /// A response's body, from a replica or from the router itself.
 pub(crate) enum ResponseBody {
-    Replica { body: Box<TimedBody>, _guard: ResponseGuard },
+    Replica { body: TimedBody, _guard: ResponseGuard },
     Text(Full<Bytes>),
 }
 
 impl ResponseBody {
     pub(crate) fn replica(body: Incoming, limit: Duration, guard: ResponseGuard) -> Self {
-        Self::Replica { body: Box::new(TimedBody::new(body, limit)), _guard: guard }
+        Self::Replica { body: TimedBody::new(body, limit), _guard: guard }
     }
 
     pub(crate) fn text(text: String) -> Self {

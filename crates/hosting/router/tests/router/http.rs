@@ -175,6 +175,27 @@ async fn retries_only_idempotent_requests() {
 }
 
 #[tokio::test]
+async fn a_retry_has_the_same_headers_as_a_first_attempt() {
+    let a = Replica::start("a", next_ip(), 0).await;
+    let b = Replica::start("b", next_ip(), a.port).await;
+    let options = HttpOptions { next_cases: vec![RetryCase::Http503], ..Default::default() };
+    let router = router(limits(), options, a.port, &[b.ip]).await;
+    let request = format!(
+        "GET /status/a/503 HTTP/1.1\r\nHost: {HOST}\r\nConnection: close, x-drop\r\nX-Drop: 1\r\n\
+         X-Forwarded-For: 6.6.6.6\r\nCookie: a=1\r\nCookie: b=2\r\n\r\n"
+    );
+    let echoed_request = async || {
+        let answer = raw(&router, request.as_bytes()).await;
+        answer.split_once("\r\n\r\n").unwrap().1.to_owned()
+    };
+    let first_attempt = echoed_request().await;
+    router.replace_replicas(LEASE, "web", &[a.ip, b.ip], Duration::ZERO).await;
+    while a.seen() == 0 {
+        assert_eq!(echoed_request().await, first_attempt);
+    }
+}
+
+#[tokio::test]
 async fn a_request_that_times_out_is_tried_on_each_replica() {
     let a = Replica::start("a", next_ip(), 0).await;
     let b = Replica::start("b", next_ip(), a.port).await;
