@@ -27,7 +27,6 @@ async fn a_direct_order_is_accepted_once_across_a_kill_and_a_cheaper_one_gets_a_
     let market = Market::open().await;
     let book = &market.devnet.book;
     let set_block_time = |seconds| market.devnet.anvil.provider().anvil_set_interval_mining(seconds);
-    let mut accepted_rate = 0;
     for point in ["provider.bid.before_send", "chain.after_send"] {
         let mut daemon = market.start_with_failpoint(point).await;
         // Slow blocks, so that the order is still open after the restart.
@@ -36,7 +35,7 @@ async fn a_direct_order_is_accepted_once_across_a_kill_and_a_cheaper_one_gets_a_
         daemon.wait_killed(TEST_TIMEOUT).await.unwrap();
         let mut daemon = market.start().await;
         // Nobody resolves the order.
-        accepted_rate = market.until_state(accepted.lease, LeaseState::Active).await.rate;
+        market.until_state(accepted.lease, LeaseState::Active).await;
         set_block_time(1).await.unwrap();
         market.serve(&accepted).await;
         assert_eq!(market.count::<IOrderBook::BidPlaced>(book.order_book, accepted.lease).await, 0);
@@ -45,7 +44,11 @@ async fn a_direct_order_is_accepted_once_across_a_kill_and_a_cheaper_one_gets_a_
         daemon.terminate(TEST_TIMEOUT).await.unwrap();
     }
 
+    // A daemon reads the price of gas when it starts, and the tip depends on the last ten blocks. So the rate to
+    // undercut has to come from this daemon, and not from an earlier one.
     let _daemon = market.start().await;
+    let accepted = order_directly(&market, "priced", market.terms(DIRECT)).await;
+    let accepted_rate = market.until_state(accepted.lease, LeaseState::Active).await.rate;
     // Nearly all of this price is gas, of which a bid needs four fifths.
     let terms = Terms { maxRate: U80::from(accepted_rate * 9 / 10), ..market.terms(DIRECT) };
     let auctioned = order_directly(&market, "auctioned", terms).await;
