@@ -71,18 +71,23 @@ async fn with_address_book(context: &Context, args: &Init) -> Result<Report> {
     }
 
     // All is checked: write the address book and the configuration.
-    if copy_file.is_some() {
-        iono_launch::write_book(&book_file, &chain.book)?;
-        context.output.note(&format!("wrote {}", book_file.display()));
-    } else if is_start_block_corrected {
-        context.keep_start_block(&book_file, chain.book.start_block);
-    }
-    let token = args.token.clone().or_else(|| context.config.token.clone());
-    let path = save_config(context, &book_file, wallet, token)?;
-    if context.key().is_err() {
-        context.output.note("next: `iono key new` makes a key");
+    if context.global.dry_run {
+        context.output.note("dry run: nothing was written");
+    } else {
+        if copy_file.is_some() {
+            iono_launch::write_book(&book_file, &chain.book)?;
+            context.output.note(&format!("wrote {}", book_file.display()));
+        } else if is_start_block_corrected {
+            context.keep_start_block(&book_file, chain.book.start_block);
+        }
+        let token = args.token.clone().or_else(|| context.config.token.clone());
+        save_config(context, &book_file, wallet, token)?;
+        if context.key().is_err() {
+            context.output.note("next: `iono key new` makes a key");
+        }
     }
 
+    let path = context.home.config_file();
     let symbols: Vec<&str> =
         tokens.0.iter().filter(|token| token.enabled).map(|token| token.symbol.as_str()).collect();
     let result = Configured {

@@ -74,6 +74,16 @@ mod smoke {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_with_an_address_book_writes_nothing() {
+    let devnet = quick_market().await;
+    let user = Person::unconfigured();
+    let book = devnet.book_path().display().to_string();
+    let preview = user.json(&["init", "--rpc", &devnet.anvil.url(), "--address-book", &book, "--dry-run"]);
+    assert_eq!(preview["chain_id"], devnet.book.chain_id);
+    assert_nothing_is_written(&user);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_the_chain_contradicts_is_refused() {
     let devnet = quick_market().await;
     let network = published(&devnet);
