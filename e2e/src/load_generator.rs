@@ -6,6 +6,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 
+/// A gateway waits three times as long as its slowest answer before it takes a replica for hanging. On a busy machine an
+/// answer can take seconds, and a visitor must not give up before the gateway has tried another replica.
+const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+
 /// Sends requests to a URL until it is stopped, counts them and records failures.
 pub struct LoadGenerator {
     stop: Arc<AtomicBool>,
@@ -58,7 +62,7 @@ impl LoadGenerator {
 }
 
 async fn send_request(client: &reqwest::Client, url: &str) -> Result<()> {
-    let answer = client.get(url).send().await?;
+    let answer = client.get(url).timeout(REQUEST_TIMEOUT).send().await?;
     let status = answer.status();
     let body = answer.text().await?;
     ensure!(status == 200, "{status}: {body}");
