@@ -9,6 +9,9 @@
 //!
 //! Daemons use the durable sender of `iono-chain`. Here a user is present, and can decide what to do after a failure.
 
+mod gas_limit;
+mod receipt;
+
 use std::fs::File;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,8 +27,8 @@ use alloy::sol_types::SolInterface as _;
 use alloy::transports::{RpcError, TransportErrorKind};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::ISpendingKey::ISpendingKeyCalls;
-use iono_bindings::{IERC20, errors};
-use iono_chain::{SealedReceipt, transaction_with_nonce};
+use iono_bindings::errors;
+use iono_chain::transaction_with_nonce;
 use iono_error::{Error, ErrorKind, Result};
 pub use iono_error::{Plan, PlannedStep};
 use iono_primitives::with_causes;
@@ -37,23 +40,6 @@ use crate::account::{Account, Nonce, SentTransaction};
 use crate::key_folder::{KeyFolder, Shared};
 use crate::paymaster::{Delegation, Journal, OperationSender, paymaster_for};
 pub use crate::step::{ORDERING, Step, StepReceipt};
-
-/// The percent that a gas limit adds to the estimate: the state may change between estimate and block.
-const GAS_MARGIN_PERCENT: u64 = 30;
-/// A call's gas limit also has room for this many new storage slots; see [`Sender::extra_gas`].
-const EXTRA_SLOTS: u64 = 2;
-/// Bounds on the gas that is assumed for one new storage slot, whatever the RPC estimates.
-const MIN_SLOT_GAS: u64 = 25_000;
-const MAX_SLOT_GAS: u64 = 500_000;
-/// The gas of a transaction that does nothing.
-const BASE_GAS: u64 = 21_000;
-/// Each gas limit gets a random addition below this. So two equal transactions have different hashes, and a node
-/// that reports "already known" means this very transaction.
-const GAS_JITTER: u64 = 10_000;
-const RECEIPT_POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// The number of polls for a receipt after which the transaction is sent again, or a browser wallet's replacement of it
-/// is looked for.
-const POLLS_PER_RESEND: u32 = 25;
 
 /// Sends for one account.
 pub struct Sender {
@@ -291,26 +277,6 @@ impl Sender {
         self.wait_for_receipt(&step, sent).await
     }
 
-    /// Simulates a transaction, and returns its estimate with a margin.
-    async fn gas_limit(&self, step: &Step, request: &TransactionRequest) -> Result<u64> {
-        let rpc = &self.chain.rpc;
-        // A transfer of ether writes no storage, and an account that is being emptied cannot hold gas for that.
-        let is_call = !step.input.is_empty();
-        let extra_gas = async { if is_call { self.extra_gas().await } else { 0 } };
-        let (estimate, extra) = tokio::join!(rpc.estimate_gas(request.clone()).into_future(), extra_gas);
-        match estimate {
-            Ok(gas) => {
-                let margin = gas.saturating_mul(GAS_MARGIN_PERCENT) / 100 + extra;
-                Ok(iono_chain::gas_limit(gas, margin + rand::random_range(0..GAS_JITTER)))
-            }
-            Err(error) if error.as_error_resp().is_none() => Err(self
-                .explain(step, &error)
-                .await
-                .hint("nothing was sent: try again, or name another --rpc")),
-            Err(error) => Err(self.explain(step, &error).await),
-        }
-    }
-
     async fn submit(&self, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
         let _nonce = self.lock(Shared::Nonce).await;
         self.submit_in_turn(step, request).await
@@ -325,18 +291,6 @@ impl Sender {
         Ok(sent)
     }
 
-    /// The gas that a call's limit gets beyond its margin in percent: what two new storage slots cost on this chain. A
-    /// lease's bill that is zero at the estimate may be positive a second later, and the call then writes two slots of
-    /// a ledger. Unused gas is not paid.
-    async fn extra_gas(&self) -> u64 {
-        // Nobody has an allowance for their own tokens, so this fills a new slot. It is never sent.
-        let spon = IERC20::new(self.chain.book.spon, &self.chain.rpc);
-        let probe = spon.approve(self.address(), U256::ONE).from(self.address()).estimate_gas().await;
-        // Without the base cost of a transaction, the estimate is about the price of one new slot.
-        let slot_gas = probe.unwrap_or(0).saturating_sub(BASE_GAS);
-        slot_gas.clamp(MIN_SLOT_GAS, MAX_SLOT_GAS) * EXTRA_SLOTS
-    }
-
     /// Sends an operation's last step. A dry run ends here.
     pub async fn send_last(&self, step: Step) -> Result<StepReceipt> {
         self.send(step).await?.ok_or_else(|| self.end_dry_run())
@@ -345,83 +299,6 @@ impl Sender {
     /// Ends a dry run after its last step; does nothing otherwise.
     pub fn finish(&self) -> Result<()> {
         if self.dry_run { Err(self.end_dry_run()) } else { Ok(()) }
-    }
-
-    /// Polls until the transaction is in a block, or the timeout has passed.
-    async fn wait_for_receipt(&self, step: &Step, sent: SentTransaction) -> Result<StepReceipt> {
-        let mut hash = sent.hash;
-        let deadline = tokio::time::Instant::now() + self.timeout;
-        let mut polls = 0;
-        loop {
-            polls += 1;
-            // A failed poll does not mean a failed transaction: only the deadline ends the wait.
-            if let Ok(Some(receipt)) = SealedReceipt::read(&self.chain.rpc, hash).await {
-                return self.conclude(step, hash, receipt).await;
-            }
-            if tokio::time::Instant::now() >= deadline {
-                self.account.reset_nonce();
-                let waited = humantime::format_duration(self.timeout);
-                return Err(Error::new(
-                    ErrorKind::Timeout,
-                    format!("cannot {}: transaction {hash} is not in a block after {waited}", step.doing),
-                )
-                .hint("it may still be mined: look before you send again; --receipt-timeout waits longer"));
-            }
-            tokio::time::sleep(RECEIPT_POLL_INTERVAL).await;
-            if polls % POLLS_PER_RESEND == 0 {
-                match &sent.raw {
-                    // The node may have lost the transaction. Sending it twice has no effect.
-                    Some(raw) => _ = self.chain.rpc.send_raw_transaction(raw).await,
-                    None => hash = self.replacement(step, sent.nonce).await?.unwrap_or(hash),
-                }
-            }
-        }
-    }
-
-    /// Notes and reports a mined transaction. If it has reverted, the error says why.
-    async fn conclude(&self, step: &Step, hash: B256, receipt: SealedReceipt) -> Result<StepReceipt> {
-        let block = receipt.block_number.unwrap_or_default();
-        if let Some(folder) = &self.folder {
-            folder.note_mined(block);
-        }
-        if !receipt.status() {
-            return Err(self.explain_reverted(step, hash, block).await);
-        }
-        let gas = receipt.gas_used;
-        (self.on_event)(AccountEvent::Mined { step: step.name, hash, block, gas });
-        Ok(StepReceipt { step: step.name, hash, block, gas, logs: receipt.logs().to_vec() })
-    }
-
-    /// The transaction that used a nonce, if there is one. Browser wallets can replace a transaction by one with higher fees,
-    /// or cancel it by an empty one.
-    async fn replacement(&self, step: &Step, nonce: u64) -> Result<Option<B256>> {
-        match mined_with_nonce(&self.chain, self.address(), nonce).await {
-            Some((hash, to, input)) if to == Some(step.to) && input == step.input => Ok(Some(hash)),
-            Some(_) => {
-                let message = format!(
-                    "cannot {}: your browser wallet replaced the transaction by another one",
-                    step.doing
-                );
-                Err(Error::new(ErrorKind::Declined, message)
-                    .hint("this step was not done, and nothing is paid for it"))
-            }
-            None => Ok(None),
-        }
-    }
-
-    /// Why a mined transaction failed: simulates the same call on the state of its block.
-    async fn explain_reverted(&self, step: &Step, hash: B256, block: u64) -> Error {
-        match self.chain.rpc.call(self.request(step)).block(block.into()).await {
-            Err(error) => self.explain(step, &error).await,
-            Ok(_) => Error::new(
-                ErrorKind::Refused,
-                format!(
-                    "cannot {}: transaction {hash} failed in block {block}, and the same call works now",
-                    step.doing
-                ),
-            )
-            .hint("another transaction came between, or the RPC is wrong: look before you send again"),
-        }
     }
 
     async fn explain(&self, step: &Step, error: &RpcError<TransportErrorKind>) -> Error {

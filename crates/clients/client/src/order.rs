@@ -13,6 +13,7 @@ mod follow;
 mod funding;
 mod key_options;
 mod listed_prices;
+mod misfit;
 mod own_images;
 mod pending;
 mod place;

@@ -2,16 +2,17 @@
 //! state them may bid. Nor may those whose machines cannot run the images, or that the screening leaves out.
 //!
 //! A provider *states* its features in the offer that it publishes at its endpoint. The chain knows nothing of them,
-//! but an order can carry a short list of allowed or of denied providers. This module asks the providers, and makes
-//! that list. The *screening* goes by what others have found about a provider: a *barred* one may not bid, and a
-//! *doubted* one only if nobody else is likely to.
+//! but an order can carry a short list of allowed or of denied providers. This module asks the providers, and
+//! `provider_list` makes that list.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod provider_list;
+
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
-use iono_error::{Error, ErrorCode, ErrorKind, Result};
-use iono_lease_api::{Hosting, SaltedManifest, restore_source};
+use iono_error::Result;
+use iono_lease_api::{Hosting, restore_source};
 use iono_manifest::{Deployment, Mode};
 use iono_primitives::Resources;
 use iono_reader::provider_api::query_provider;
@@ -19,16 +20,16 @@ use iono_reader::providers::Provider;
 use iono_time::format::format_span;
 use rand::seq::SliceRandom as _;
 
+pub(super) use self::provider_list::serving_providers;
 use crate::client::Client;
 use crate::compose_features::{self, ComposeFeature};
-use crate::draft::{MAX_LISTED_PROVIDERS, OrderDraft, ProviderFilter};
+use crate::draft::{MAX_LISTED_PROVIDERS, OrderDraft};
 use crate::image_fit::{ImageNeeds, LeftOut};
-use crate::lease::Lease;
 use crate::manifest::new_keys;
 use crate::market::eligibility::eligible_providers;
 use crate::offers::{ANSWER_TIMEOUT, MAX_ASKED, Offers, ProviderOffer};
 use crate::prices::{dollars, per_hour};
-use crate::remote::{self, RemoteLease};
+use crate::remote;
 use crate::screening::Screening;
 
 /// Timeout of a second search, if no provider that answered in the usual time serves the manifest.
@@ -278,73 +279,6 @@ fn put_cheapest_first(serving: &mut [u32], dollars_per_hour: &BTreeMap<u32, f64>
     serving.sort_by_key(|id| !cheapest.contains(id));
 }
 
-/// The list of allowed or denied providers for an order: its own list, narrowed by the screening and by what providers
-/// state. It is an error if that leaves nobody.
-pub(super) async fn serving_providers(
-    client: &Client,
-    deployment: &Deployment,
-    draft: &OrderDraft,
-    requirements: &Requirements<'_>,
-    screening: &Screening,
-) -> Result<ProviderFilter> {
-    if requirements.suits_everybody() && screening.is_clear() {
-        return Ok(draft.provider_filter.clone());
-    }
-    let candidates = draft.provider_filter.load(client.chain()).await?;
-    let (mut eligible, _) = eligible_providers(&candidates, draft);
-    if eligible.is_empty() && !screening.needs_allow_list {
-        // The check of availability tells why.
-        return Ok(draft.provider_filter.clone());
-    }
-
-    // Leave out the providers that the screening bars.
-    let admitted_by_contract: BTreeSet<u32> = eligible.iter().map(|provider| provider.id).collect();
-    eligible.retain(|provider| !screening.barred.contains(provider.id));
-    if eligible.is_empty() {
-        return Err(screening.refusal());
-    }
-    screening.barred.report(client);
-    let mut screened_out: Vec<u32> = screening.barred.0.keys().copied().collect();
-
-    eligible.shuffle(&mut rand::rng());
-
-    // Ask the providers. The doubted ones are asked only if no other is likely to bid.
-    let mut undoubted = eligible.clone();
-    undoubted.retain(|provider| !screening.doubted.contains(provider.id));
-    let mut found = requirements.search_among(client, &undoubted).await;
-    if found.has_likely_bidder {
-        screening.doubted.report(client);
-        screened_out.extend(screening.doubted.0.keys());
-    } else if undoubted.len() < eligible.len() {
-        // The marks of strangers must not leave a tenant without a provider.
-        found = requirements.search_among(client, &eligible).await;
-    }
-
-    // Refuse the order if nobody can serve it.
-    let SearchResult { serving, left_out, .. } = found;
-    if serving.is_empty() && (left_out.0.len() == eligible.len() || !requirements.needs_statement()) {
-        return Err(left_out.refusal());
-    }
-    left_out.report(client);
-    if serving.is_empty() {
-        let lacking = requirements.needs.describe(deployment, requirements.images, client.renewable_only);
-        return Err(Error::new(ErrorKind::NoMatch, format!("no provider that may bid {lacking}"))
-            .hint("nothing was sent; `iono market --json` shows each provider's features"));
-    }
-
-    // Make the order's list. `kept_out` are the providers that could bid now, and must not.
-    if screening.needs_allow_list {
-        return Ok(allow_best(serving));
-    }
-    let mut kept_out: BTreeSet<u32> =
-        screened_out.iter().copied().filter(|id| admitted_by_contract.contains(id)).collect();
-    if !requirements.suits_everybody() {
-        kept_out.extend(eligible.iter().map(|provider| provider.id).filter(|id| !serving.contains(id)));
-    }
-    let filter = narrow(&draft.provider_filter, serving, kept_out.into_iter().collect());
-    Ok(deny_in_spare_places(filter, &screened_out))
-}
-
 async fn ask_all(client: &Client, providers: &[&Provider], timeout: Duration) -> Offers {
     let asked: Vec<_> = providers.iter().map(|provider| ask(client, provider, timeout)).collect();
     stream::iter(asked).buffer_unordered(remote::CONCURRENT_REQUESTS).collect().await
@@ -361,79 +295,11 @@ async fn ask(
     (provider.id, info.await.map(|info| ProviderOffer::read(&info)))
 }
 
-/// The filter that keeps `others` out, and lets as many as possible bid. It denies them if they fit into a list, and
-/// else allows only the best of `serving`.
-fn narrow(filter: &ProviderFilter, serving: Vec<u32>, mut others: Vec<u32>) -> ProviderFilter {
-    if others.is_empty() {
-        return filter.clone();
-    }
-    others.extend(filter.ids());
-    if !matches!(filter, ProviderFilter::Allowed(_)) && others.len() <= MAX_LISTED_PROVIDERS {
-        return ProviderFilter::Denied(others);
-    }
-    allow_best(serving)
-}
-
-/// Also keeps out the `screened_out` providers that cannot bid now, since they could change that while the order is open.
-/// They only get the places that a list of denied providers has left, and never force a list of allowed ones. Otherwise
-/// a few providers with marks of false ends and without stake would limit every order of the market to eight bidders.
-fn deny_in_spare_places(filter: ProviderFilter, screened_out: &[u32]) -> ProviderFilter {
-    if screened_out.is_empty() {
-        return filter;
-    }
-    if let ProviderFilter::Allowed(ids) = filter {
-        return ProviderFilter::Allowed(ids.into_iter().filter(|id| !screened_out.contains(id)).collect());
-    }
-    let further = screened_out.iter().filter(|id| filter.admits(**id));
-    ProviderFilter::Denied(filter.ids().iter().chain(further).copied().take(MAX_LISTED_PROVIDERS).collect())
-}
-
-fn allow_best(mut serving: Vec<u32>) -> ProviderFilter {
-    serving.truncate(MAX_LISTED_PROVIDERS);
-    ProviderFilter::Allowed(serving)
-}
-
-/// Closes a lease that went to a machine that cannot run it, such as one that has joined since the order.
-pub(super) async fn close_if_unserved(
-    client: &Client,
-    remote: &RemoteLease,
-    manifest: &SaltedManifest,
-    images: &ImageNeeds,
-) -> Result<()> {
-    if restore_source(&manifest.manifest().services).is_some()
-        && !remote.hosting().await?.has(Hosting::SNAPSHOTS)
-    {
-        return Err(close_for_misfit(&client.lease(remote.lease.0), "cannot restore snapshots").await);
-    }
-    let version = manifest.manifest().version;
-    let feature = Hosting::manifest_feature(version);
-    if feature.is_none() && images.fit_everywhere() {
-        return Ok(());
-    }
-    let Ok(hosting) = remote.hosting().await else { return Ok(()) };
-    let fault = if feature.is_some_and(|feature| !hosting.has(&feature)) {
-        format!("lacks {}", new_keys(version))
-    } else if let Some(misfit) = images.misfit_of_host(&hosting) {
-        format!("cannot run it ({})", misfit.reason)
-    } else {
-        return Ok(());
-    };
-    Err(close_for_misfit(&client.lease(remote.lease.0), &fault).await)
-}
-
-/// Closes a new lease, and returns the error that says so, or why it could not be closed.
-pub(super) async fn close_for_misfit(lease: &Lease, fault: &str) -> Error {
-    if let Err(error) = lease.close().await {
-        return error;
-    }
-    let why = format!("lease {} went to a provider that {fault}, and is closed", lease.id());
-    Error::with_code(ErrorKind::NoMatch, why, ErrorCode::ClosedForMisfit).hint("deploy again")
-}
-
 #[cfg(test)]
 mod tests {
-    use super::ProviderFilter::{Allowed, Anyone, Denied};
+    use super::provider_list::{allow_best, narrow};
     use super::*;
+    use crate::draft::ProviderFilter::{Allowed, Anyone};
 
     fn offer(architecture: &str) -> ProviderOffer {
         let capacity = serde_json::to_value(iono_lease_api::Capacity::default()).unwrap();
@@ -477,30 +343,10 @@ mod tests {
     }
 
     #[test]
-    fn thousands_of_unwanted_providers_that_cannot_bid_leave_the_order_open() {
-        let screened_out: Vec<u32> = (1..=10_000).collect();
-        assert_eq!(
-            deny_in_spare_places(Denied(vec![2, 900]), &screened_out),
-            Denied(vec![2, 900, 1, 3, 4, 5, 6, 7])
-        );
-        assert_eq!(deny_in_spare_places(Anyone, &[5]), Denied(vec![5]));
-        assert_eq!(deny_in_spare_places(Anyone, &[]), Anyone);
-        assert_eq!(deny_in_spare_places(Allowed(vec![1, 5]), &[5]), Allowed(vec![1]));
-    }
-
-    #[test]
     fn half_of_the_allowed_providers_are_the_cheapest() {
         let mut serving: Vec<u32> = (1..=20).collect();
         let prices = (2..=19).map(|id| (id, 1.0 / f64::from(id))).collect();
         put_cheapest_first(&mut serving, &prices);
         assert_eq!(allow_best(serving), Allowed(vec![16, 17, 18, 19, 1, 2, 3, 4]));
-    }
-
-    #[test]
-    fn only_those_that_serve_the_manifest_may_bid() {
-        assert_eq!(narrow(&Anyone, vec![1, 2], vec![]), Anyone);
-        assert_eq!(narrow(&Denied(vec![4]), vec![1, 2], vec![3]), Denied(vec![3, 4]));
-        assert_eq!(narrow(&Allowed(vec![1, 3]), vec![1], vec![3]), Allowed(vec![1]));
-        assert_eq!(narrow(&Anyone, (1..20).collect(), (20..29).collect()), Allowed((1..9).collect()));
     }
 }

@@ -10,9 +10,9 @@ use iono_primitives::Rate;
 use iono_reader::token::Tokens;
 use iono_time::format::format_span;
 
-use super::features::close_for_misfit;
 use super::key_options::{exact_hourly, pricing_of};
 use super::listed_prices::ListedPrice;
+use super::misfit::close_for_misfit;
 use super::pending::PendingOrder;
 use super::place::OrderOptions;
 use crate::client::Client;

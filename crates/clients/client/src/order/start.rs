@@ -8,7 +8,7 @@ use iono_lease_api::{LeaseStatus, PausedReason, SaltedManifest, restore_source};
 use iono_primitives::{CloseReason, LeaseState};
 use url::Url;
 
-use super::features;
+use super::misfit;
 use super::pending::PendingOrder;
 use crate::event::Event;
 use crate::images::upload::send_images;
@@ -47,7 +47,7 @@ impl PendingOrder {
     /// Does what has to come before the manifest. It closes a lease whose provider cannot run the manifest, sets up the
     /// renewal, lets the provider close a workload that runs once, and uploads the tenant's own images.
     async fn prepare_lease(&mut self, remote: &RemoteLease, manifest: &SaltedManifest) -> Result<()> {
-        features::close_if_unserved(&self.client, remote, manifest, &self.images).await?;
+        misfit::close_if_unserved(&self.client, remote, manifest, &self.images).await?;
         self.set_up_renewal(&remote.words).await?;
         self.receipts.extend(self.client.lease(self.id).allow_completion(manifest).await?);
         let upload_started = Instant::now();
