@@ -44,7 +44,12 @@ def parts_at(checkout: Path, commit: str) -> list[Part]:
         folder = Path(name)
         output_of(checkout, "git", "archive", "--output", str(folder / "tools.tar"), commit, "tools", "bench")
         output_of(folder, "tar", "--extract", "--file", "tools.tar")
-        return all_parts(listed_by(folder, "mutants"), listed_by(folder, "soak"), listed_by(folder, "bench"))
+        return all_parts(
+            lanes=listed_by(folder, "test"),
+            mutants=listed_by(folder, "mutants"),
+            soak=listed_by(folder, "soak"),
+            bench=listed_by(folder, "bench"),
+        )
 
 
 def listed_by(folder: Path, tool: str) -> list[str]:

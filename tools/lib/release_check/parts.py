@@ -33,14 +33,15 @@ class Part:
     outputs: tuple[str, ...] = ()
 
 
-def all_parts(mutants: Sequence[str], soak: Sequence[str], bench: Sequence[str]) -> list[Part]:
-    """Returns the parts in the order of a first run. The arguments are what the three tools list."""
+def all_parts(lanes: Sequence[str], mutants: Sequence[str], soak: Sequence[str], bench: Sequence[str]) -> list[Part]:
+    """Returns the parts in the order of a first run. The arguments are what the four tools list."""
     return [
         Part("lint", ("lint",)),
         Part("demo/docker", ("demo", "STAGES=all", "RUNTIME=docker")),
         Part("demo/kubernetes", ("demo", "STAGES=all", "RUNTIME=kubernetes")),
         Part("test", ("test",), required_runs=TEST_RUNS),
-        Part("test-all", ("test-all",)),
+        # Together the lanes are `make test-all`, which takes too long to be started again after an interruption.
+        *(Part(f"test-all/{name}", ("test-all", f"LANE={name}")) for name in lanes),
         Part(PACKAGE, ("package",), outputs=(PACKAGES_FOLDER,)),
         *(Part(f"mutants/{name}", ("mutants", f"PARTS={name}")) for name in mutants),
         *(soak_part(name) for name in soak),

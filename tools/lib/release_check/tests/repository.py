@@ -15,9 +15,10 @@ TOOLS = PACKAGE.parents[1]
 MAKEFILE = """\
 .PHONY: lint demo test test-all package mutants soak bench
 lint demo test test-all package mutants soak bench:
-\t@tools/lib/release_check/tests/fake-part.sh $@ $(PARTS)
+\t@tools/lib/release_check/tests/fake-part.sh $@ $(PARTS) $(LANE)
 """
 SCRIPTS = {
+    "tools/test": '[ "$1" = --list ] && echo market vpn',
     "tools/mutants": '[ "$1" = --list ] && echo crates',
     "tools/soak": '[ "$1" = --list ] && echo fuzz',
     "tools/bench": '[ "$1" = --list ] && echo copy router',

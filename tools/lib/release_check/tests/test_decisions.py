@@ -29,11 +29,12 @@ def after(history: str) -> Status:
 
 
 class Parts(TestCase):
-    parts = all_parts(["crates"], ["month", "packages"], ["tunnel", "tunnel-idle"])
+    parts = all_parts(["market", "vpn"], ["crates"], ["month", "packages"], ["tunnel", "tunnel-idle"])
 
     def test_patterns_choose_parts(self) -> None:
         cases = [
             (["test"], ["test"]),
+            (["test-all"], ["test-all/market", "test-all/vpn"]),
             (["soak"], ["soak/month", "soak/packages"]),
             (["soak/"], ["soak/month", "soak/packages"]),
             (["bench/tunnel"], ["bench/tunnel"]),

@@ -45,8 +45,9 @@ class Sittings(TestCase):
         self.assertEqual([process for process in processes if is_alive(process)], [])
 
     def test_it_continues_after_a_kill(self) -> None:
-        killed = self.start_until_it_hangs("test-all")
-        self.assertEqual(self.repository.take_started(), ["lint", "demo", "demo", *["test"] * 5, "test-all"])
+        killed = self.start_until_it_hangs("test-all-vpn")
+        started = ["lint", "demo", "demo", *["test"] * 5, "test-all-market", "test-all-vpn"]
+        self.assertEqual(self.repository.take_started(), started)
         self.assertFalse((self.control / "cluster").exists())
 
         second = self.repository.check()
@@ -60,23 +61,23 @@ class Sittings(TestCase):
         self.assert_hanging_part_has_ended()
         table = self.repository.check("--table")
         self.assertEqual(table.exit_code, ExitCode.NOT_GREEN)
-        self.assertEqual((table.results["test"], table.results["test-all"]), ("passed", "not run"))
+        self.assertEqual((table.results["test-all/market"], table.results["test-all/vpn"]), ("passed", "not run"))
 
         # Cargo links the programs again when one of these is newer.
         places_of_head = [self.work / "clone/.git/HEAD", self.work / "clone/.git/refs/heads"]
         times_before = [place.stat().st_mtime_ns for place in places_of_head]
         continued = self.repository.check()
         self.assertEqual(continued.exit_code, ExitCode.GREEN, continued.messages)
-        rest = ["test-all", "package", "mutants-crates", "soak-fuzz", "bench-copy", "bench-router"]
+        rest = ["test-all-vpn", "package", "mutants-crates", "soak-fuzz", "bench-copy", "bench-router"]
         self.assertEqual(self.repository.take_started(), rest)
         self.assertEqual([place.stat().st_mtime_ns for place in places_of_head], times_before)
 
     def test_an_interrupt_ends_the_part_and_records_nothing(self) -> None:
-        check = self.start_until_it_hangs("demo", "demo/kubernetes", "test-all")
+        check = self.start_until_it_hangs("demo", "demo/kubernetes", "test-all/vpn")
         check.send_signal(signal.SIGINT)
         ending = Ending(check)
         self.assertEqual(ending.exit_code, ExitCode.INTERRUPTED)
-        self.assertEqual(ending.results, {"demo/kubernetes": "not run", "test-all": "not run"})
+        self.assertEqual(ending.results, {"demo/kubernetes": "not run", "test-all/vpn": "not run"})
         self.assert_hanging_part_has_ended()
         self.assertFalse((self.control / "cluster").exists())
 
