@@ -93,6 +93,8 @@ pub struct TestProvider {
     pub engine: Engine,
     /// Label selector of all its objects in the engine.
     pub label: String,
+    /// Label selector of the containers in which it solves challenges.
+    pub solver_label: String,
     /// A shell script that runs in place of this build's program, such as one that starts an earlier release. Its
     /// arguments are that program and the command line.
     pub launch_script: Option<String>,
@@ -108,6 +110,7 @@ impl Drop for TestProvider {
         // Without an id the selector is empty, and would match everything.
         if self.id != 0 {
             self.engine.clear(&self.label, &self.instance.dir);
+            self.engine.clear(&self.solver_label, &self.instance.dir);
         }
     }
 }
@@ -148,6 +151,7 @@ impl Network {
             metrics: instance.telemetry.clone(),
             engine: self.engine,
             label: String::new(),
+            solver_label: String::new(),
             launch_script: None,
             instance,
             owner_keystore,
@@ -180,6 +184,7 @@ impl Network {
         let registered = provider.as_owner(&["register"]).await?;
         provider.id = u32::try_from(crate::cli::number(&registered, "/provider")?)?;
         provider.label = self.engine.owner_selector(&self.book, provider.id);
+        provider.solver_label = self.engine.solver_selector(&self.book, provider.id);
         provider.as_owner(&["stake", &stake.to_string()]).await?;
         Ok(())
     }

@@ -108,14 +108,22 @@ impl Engine {
     /// The label selector of all objects of a provider.
     #[must_use]
     pub fn owner_selector(self, book: &AddressBook, provider: u32) -> String {
-        let owner = Owner {
-            chain_id: book.chain_id,
-            registry: book.provider_registry,
-            provider: ProviderId(provider),
-        };
+        let registry = book.provider_registry;
+        self.selector_of(&Owner { chain_id: book.chain_id, registry, provider: ProviderId(provider) })
+    }
+
+    /// The label selector of the containers in which a provider solves challenges. They have the contract of the
+    /// challenges in place of the registry.
+    #[must_use]
+    pub fn solver_selector(self, book: &AddressBook, provider: u32) -> String {
+        let registry = book.challenge_manager.unwrap_or_default();
+        self.selector_of(&Owner { chain_id: book.chain_id, registry, provider: ProviderId(provider) })
+    }
+
+    fn selector_of(self, owner: &Owner) -> String {
         match self {
             Self::Docker => format!("network.ionosphere.owner={owner}"),
-            Self::Kubernetes => provider_objects::selector(&owner),
+            Self::Kubernetes => provider_objects::selector(owner),
         }
     }
 

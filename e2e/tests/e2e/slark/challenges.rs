@@ -32,16 +32,15 @@ pub(crate) async fn challenge_of(provider: &TestProvider, slot: u64) -> Option<s
 
 /// Lets a provider's challenge run before the containers of other tests. A proof counts the work of real seconds, and a
 /// provider gives it only the time that no other container wants.
-pub(crate) async fn prefer_solver(network: &Network, provider: &TestProvider) {
-    let owner = container::owner(&network.book, ProviderId(provider.id));
-    let filter = format!("label=network.ionosphere.owner={owner}");
+pub(crate) async fn prefer_solver(provider: &TestProvider) {
+    let filter = format!("label={}", provider.solver_label);
     let solver = docker::run(&["ps", "--quiet", "--filter", &filter]).await.unwrap();
     docker::run(&["update", "--cpu-shares", SOLVER_CPU_SHARES, &solver]).await.unwrap();
 }
 
 /// As [`prefer_solver`], for both parts of a gateway's challenge.
-async fn prefer_solvers(network: &Network, gateway: &TestProvider, light: &LightNode) {
-    prefer_solver(network, gateway).await;
+async fn prefer_solvers(gateway: &TestProvider, light: &LightNode) {
+    prefer_solver(gateway).await;
     let of_light_node = light.docker(&["ps", "--quiet"]).await.unwrap();
     light.docker(&["update", "--cpu-shares", SOLVER_CPU_SHARES, &of_light_node]).await.unwrap();
 }
@@ -156,7 +155,7 @@ mod heavy {
         let solution = async || challenge_of(&gateway, slot).await.filter(|own| own["state"] == "ready");
         until("a solution", logs, solution).await;
 
-        prefer_solvers(&network, &gateway, &light).await;
+        prefer_solvers(&gateway, &light).await;
         clock.set(slots.times(slot).answers_at).unwrap();
         let is_judgement = |line: &str| line.contains("judged") && line.contains(&slot.to_string());
         until("a judgement", logs, async || slark.log().lines().any(is_judgement).then_some(())).await;
@@ -171,8 +170,6 @@ mod heavy {
         assert_eq!(result.missing, 0, "{result:?}");
 
         gateway.daemon().unwrap().terminate(TIMEOUT).await.unwrap();
-        let owner = container::owner(&network.book, ProviderId(gateway.id));
-        network.engine.clear(&format!("network.ionosphere.owner={owner}"), gateway.dir());
         light.stop().await.unwrap();
     }
 }

@@ -8,8 +8,6 @@ use iono_bindings::{IChallengeRules, IRandomness, ISlarkRegistry};
 use iono_challenge::{OperatorVotes, Outcome, ProviderResult};
 use iono_e2e::slark::SlarkNode;
 use iono_e2e::{Network, ProviderPlan, TestProvider};
-use iono_host::challenge::container;
-use iono_primitives::ProviderId;
 use iono_slots::{Deployment, first_block_since};
 use iono_testkit::{Anvil, Devnet, Fault, PublicRpc, SlotClock, events, eventually};
 
@@ -193,7 +191,7 @@ mod heavy {
             let seated = daemons.seated().await;
             daemons.restart(&network, seated[0], slot).await;
             daemons.until_solved(slot).await;
-            prefer_solver(&network, &daemons.provider).await;
+            prefer_solver(&daemons.provider).await;
             clock.set(slots.times(slot).answers_at).unwrap();
             daemons.until_logged(&seated, "judged", slot).await;
 
@@ -211,7 +209,5 @@ mod heavy {
         assert_nobody_is_penalised(&report, &daemons);
 
         daemons.provider.daemon().unwrap().terminate(TIMEOUT).await.unwrap();
-        let owner = container::owner(&network.book, ProviderId(daemons.provider.id));
-        network.engine.clear(&format!("network.ionosphere.owner={owner}"), daemons.provider.dir());
     }
 }

@@ -9,8 +9,6 @@ use iono_e2e::operators::Operator;
 use iono_e2e::slark::SlarkNode;
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::{Network, ProviderPlan, ServiceDaemon, TestProvider, hello};
-use iono_host::challenge::container;
-use iono_primitives::ProviderId;
 use iono_slots::Deployment;
 use iono_testkit::deviations::DEVNET_STORAGE_SECONDS;
 use iono_testkit::paymaster::{Bundler, Kind};
@@ -52,16 +50,6 @@ pub(crate) struct Machine {
     pub(super) holder: ServiceDaemon,
     /// The RPC endpoint of the provider and its holder.
     pub(super) endpoint: Proxy,
-    /// The label of the containers in which it solves challenges.
-    solver_label: String,
-}
-
-impl Drop for Machine {
-    fn drop(&mut self) {
-        // The daemon would start the solver again. It may have ended already.
-        let _ = self.provider.daemon().and_then(|daemon| daemon.signal(nix::sys::signal::SIGKILL));
-        self.provider.engine.clear(&self.solver_label, self.provider.dir());
-    }
 }
 
 impl Stage {
@@ -137,9 +125,7 @@ impl Machine {
         holder.set("storage.price", SHIPPED_STORAGE_PRICE)?;
         holder.set("storage.round_seconds", &DEVNET_STORAGE_SECONDS.to_string())?;
         holder.start(None).await?;
-        let solver_label =
-            format!("network.ionosphere.owner={}", container::owner(&network.book, ProviderId(id)));
-        Ok(Self { provider, holder, endpoint, solver_label })
+        Ok(Self { provider, holder, endpoint })
     }
 }
 

@@ -37,7 +37,7 @@ pub(super) async fn challenge_providers(stage: &Stage, daemons: &Daemons, slot: 
     let times = stage.slots.times_from_seed(slot, unix_now());
     for machine in &daemons.machines {
         until_solved(&machine.provider, slot).await?;
-        prefer_solver(&stage.network, &machine.provider).await;
+        prefer_solver(&machine.provider).await;
     }
     clock::jump_to(&stage.network, times.answers_at).await?;
     for node in &daemons.slark_nodes {

@@ -2,6 +2,7 @@
 //! orders from light nodes only.
 
 use std::net::Ipv4Addr;
+use std::process::Command;
 
 use iono_bindings::IFizzRegistry;
 use iono_bindings::words::order_flags;
@@ -24,6 +25,8 @@ pub(crate) use tap::Tap;
 pub(crate) use iono_provider_testkit::TEST_TIMEOUT;
 
 const PRICES: &str = "prices = { cpu = 0.01, memory = 0.002 }";
+/// A gateway checks most of what a light node offers, at a random moment. That must not take this whole machine.
+const SMALL_OFFER: &str = "offer = { memory = '1Gi', storage = '1Gi' }";
 
 /// A configured subnet whose daemons do not run yet.
 pub(crate) struct Subnet {
@@ -43,6 +46,25 @@ impl std::ops::Deref for Subnet {
     type Target = Tenant;
     fn deref(&self) -> &Tenant {
         &self.tenant
+    }
+}
+
+impl Drop for Subnet {
+    /// Removes the containers of this chain. A solver whose light node was killed would keep its memory.
+    fn drop(&mut self) {
+        let format = r#"{{.ID}} {{.Label "network.ionosphere.owner"}}"#;
+        let Ok(listed) = Command::new("docker").args(["ps", "--all", "--format", format]).output() else {
+            return;
+        };
+        let owner_prefix = format!("{}.", self.devnet.book.chain_id);
+        for line in String::from_utf8_lossy(&listed.stdout).lines() {
+            if let Some((id, owner)) = line.split_once(' ')
+                && owner.starts_with(&owner_prefix)
+            {
+                // `tools/sweep` removes what this leaves.
+                let _ = Command::new("docker").args(["rm", "--force", id]).output();
+            }
+        }
     }
 }
 
@@ -100,6 +122,7 @@ filter = "info,iono_provider=debug,iono_host=debug"
         let first_port = free_port_range().unwrap();
         let settings = format!(
             r#"{PRICES}
+{SMALL_OFFER}
 [gateway]
 address = "127.0.0.1:{tunnel}"
 provider = {provider}
