@@ -130,6 +130,8 @@ fn show_snapshot_or_restore(node: &HostNode, lease: LeaseId, services: &mut [Ser
         } else if node.holds.is_held(lease) && service.problem.is_some() {
             let message = "it starts again after the snapshot of its volumes".to_owned();
             service.problem = Some(Problem { code: Problem::STARTING.to_owned(), message });
+            // The stop may have killed the process, which clients would report as a crash.
+            service.last_exit = None;
         }
     }
 }

@@ -37,6 +37,8 @@ pub(crate) struct ContainerHistory {
     pub(crate) kill_requested: bool,
     /// The engine was asked to stop or kill the current run.
     pub(crate) stop_requested: bool,
+    /// The provider stops the current run for no fault of the process, as for a snapshot.
+    pub(crate) is_stop_planned: bool,
     /// It exceeded its disk limit and is being stopped.
     pub(crate) over_quota: bool,
     /// Number of the newest OOM record in the kernel's log that was counted.
@@ -106,6 +108,13 @@ impl Histories {
         self.lock().histories.entry(id.to_owned()).or_default().over_quota = true;
     }
 
+    /// Marks a container that is being stopped for no fault of its process.
+    pub(crate) fn mark_planned_stop(&self, id: &str) {
+        if let Some(history) = self.lock().histories.get_mut(id) {
+            history.is_stop_planned = true;
+        }
+    }
+
     /// Removes the history of a container.
     pub(crate) fn forget(&self, id: &str) {
         let mut state = self.lock();
@@ -136,6 +145,11 @@ impl Histories {
         let mut state = self.lock();
         state.hindrances.remove(id);
         let history = state.histories.entry(id.to_owned()).or_default();
+        // A process that ignores its stop signal ends with code 137, which its tenant would be told of as a crash.
+        if history.is_stop_planned {
+            history.last_exit = None;
+        }
+        history.is_stop_planned = false;
         history.out_of_memory = false;
         history.kill_requested = false;
         history.stop_requested = false;

@@ -38,8 +38,8 @@ const MIN_REQUEST_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Timeout for all other readiness requests.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// After this many exits a container that should become ready has failed.
-const MAX_EXITS: u32 = 3;
+/// After this many crashes in a row a container that should become ready has failed.
+const MAX_CRASHES: u32 = 3;
 /// How often the engine is asked whether it still runs the container.
 const STATE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -170,8 +170,9 @@ fn judge_exits(container: &Container, history: &ContainerHistory) -> ExitOutcome
     // Exits before a run that is still loading do not count.
     let has_started_again = history.started_at.is_some_and(|started_at| started_at > exit.at);
     let is_loading = has_started_again && container.is_running();
-    let exits_too_often = history.exits >= MAX_EXITS && !is_loading;
-    if stays_stopped || exits_too_often {
+    // Stops that were asked for are no crashes. A database has one for each snapshot.
+    let keeps_crashing = history.crashes.is_some_and(|crashes| crashes.count >= MAX_CRASHES);
+    if stays_stopped || (keeps_crashing && !is_loading) {
         return ExitOutcome::Failed(format!("it exited with code {} ({})", exit.code, exit.reason));
     }
     ExitOutcome::KeepWaiting

@@ -247,6 +247,7 @@ impl Leases {
         if !matches!(container.state, State::RUNNING | State::RESTARTING | State::PAUSED) {
             return Ok(());
         }
+        self.events.histories.mark_planned_stop(&container.id);
         let options = StopContainerOptionsBuilder::default().t(container.grace).build();
         let docker = self.engine.docker_without_timeout()?;
         let limit = Duration::from_secs(u64::try_from(container.grace).unwrap_or(0) + ENGINE_STOP_MARGIN);

@@ -6,7 +6,7 @@ use iono_primitives::LeaseId;
 use iono_runtime::api::NoEndpointUpdater;
 use iono_runtime::conformance::support::{eventually, job, replicas, shell};
 use iono_runtime::conformance::{Harness, with_lease};
-use iono_runtime::{ExitReason, ProblemKind, ReplicaState, Runtime, RuntimeError};
+use iono_runtime::{ExitReason, Port, ProblemKind, Protocol, ReplicaState, Runtime, RuntimeError};
 use iono_runtime_docker::DockerConfig;
 use iono_testkit::{DockerFault, DockerProxy};
 use rstest::rstest;
@@ -136,6 +136,27 @@ async fn other_kinds_of_engine_are_named(#[case] field: &str, #[case] value: Val
     let problem = docker.runtime().problems().await.unwrap().remove(0);
     assert!(problem.kind == ProblemKind::UnsupportedEngine && problem.message.contains(name), "{problem:?}");
     assert_eq!(docker.runtime().check().await, Err(RuntimeError::Refused(problem.message)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stops_for_snapshots_are_no_crashes() {
+    let proxy = DockerProxy::start().unwrap();
+    let docker = behind(&proxy);
+    let runtime = docker.runtime();
+    with_lease(&docker, async |lease| {
+        // It is not ready at the first probe, and has to be killed since it ignores its stop signal.
+        let mut slow = shell(&docker, "app", "trap '' TERM; sleep 1; httpd -p 8080; sleep 1000");
+        slow.ports = vec![Port::new(8080, Protocol::Tcp)];
+        let desired = workload(lease, "1", slow);
+        runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
+        for _ in 0..4 {
+            runtime.stop(lease, "app").await.unwrap();
+            runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
+            let replica = replicas(&*runtime, lease, "app").await.remove(0);
+            assert_eq!((replica.state, replica.last_exit), (ReplicaState::Ready, None));
+        }
+    })
+    .await;
 }
 
 mod smoke {
