@@ -156,6 +156,13 @@ impl Rpc {
         self.heads.recent()?.header.base_fee
     }
 
+    /// As [`Rpc::base_fee`], but also that of the block at which idle followers rest on a fast chain. It can be a minute
+    /// old, which is good enough for a price list and not for a transaction.
+    #[must_use]
+    pub fn followed_base_fee(&self) -> Option<u64> {
+        self.heads.followed()?.header.base_fee
+    }
+
     pub(crate) fn heads(&self) -> &Arc<Heads> {
         &self.heads
     }

@@ -184,10 +184,10 @@ impl ChainReader {
         &self.logs
     }
 
-    /// The chain's base fee; see [`Rpc::base_fee`].
+    /// The chain's base fee; see [`Rpc::followed_base_fee`].
     #[must_use]
     pub fn base_fee(&self) -> Option<u64> {
-        self.rpc.base_fee()
+        self.rpc.followed_base_fee()
     }
 
     /// Converts standard blocks to those of this chain; see [`Rpc::block_scale`].
