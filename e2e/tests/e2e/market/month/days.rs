@@ -115,8 +115,7 @@ impl<'a> Month<'a> {
         let Self { stage, daemons, tenants, record, .. } = self;
         clock::until_no_order_is_pending(&stage.network).await?;
         let damage = Damage::cause(fault, stage, daemons, tenants).await?;
-        let cause = format!("day {}, {fault:?}", record.days);
-        let observed = outages::observe(&stage.network, tenants, &cause).await;
+        let observed = outages::observe(&stage.network, tenants, record.days, fault).await;
         // The fault is mended also if it could not be observed, so that the next days can go on.
         damage.mend(stage, daemons, tenants).await?;
         record.outages.extend(observed?);

@@ -29,6 +29,7 @@ pub(super) async fn begin(stage: &Stage) -> Result<u64> {
 }
 
 /// Waits until every provider has solved its puzzle, jumps to the time of the questions, and waits for all judgements.
+/// Then it jumps to the end of the challenge.
 pub(super) async fn challenge_providers(stage: &Stage, daemons: &Daemons, slot: u64) -> Result<()> {
     for node in &daemons.slark_nodes {
         until_logged(node, "the slot begins", slot, 1).await?;
@@ -43,6 +44,12 @@ pub(super) async fn challenge_providers(stage: &Stage, daemons: &Daemons, slot: 
     for node in &daemons.slark_nodes {
         let challenged = number(&node.json(&["status"]).await?, "/slot/challenged")?;
         until_logged(node, "judged", slot, challenged as usize).await?;
+    }
+    // The daily jump cuts short the challenges of an era's first slot. After such a challenge, a provider makes no bids
+    // until its next one is over.
+    clock::jump_to(&stage.network, times.last_question() + times.turn).await?;
+    for machine in &daemons.machines {
+        until_solver_is_gone(&machine.provider).await?;
     }
     Ok(())
 }
@@ -60,6 +67,15 @@ async fn until_solved(provider: &TestProvider, slot: u64) -> Result<()> {
     let is_solved = || async { (challenge_of(provider, slot).await?["state"] == "ready").then_some(()) };
     let solved = eventually("a solution", TEST_TIMEOUT, is_solved).await;
     solved.with_context(|| format!("provider {} in slot {slot}", provider.id))
+}
+
+async fn until_solver_is_gone(provider: &TestProvider) -> Result<()> {
+    let is_gone = || async {
+        let objects = provider.engine.objects(&provider.solver_label, None).await.ok()?;
+        objects.is_empty().then_some(())
+    };
+    let gone = eventually("the end of a challenge", TEST_TIMEOUT, is_gone).await;
+    gone.with_context(|| format!("provider {}", provider.id))
 }
 
 /// Waits until a node has logged a text about a slot so many times.

@@ -134,7 +134,8 @@ impl Tenants {
     /// Takes back all money that the payees have left.
     pub(super) async fn withdraw_all(&self) -> Result<()> {
         self.close_budgets_and_funds().await?;
-        try_join_all(self.accounts().map(|account| account.run("withdraw all"))).await.map(drop)
+        // One failure must not cancel the others, whose bills would then be wrong too.
+        join_all(self.accounts().map(Account::withdraw_all)).await.into_iter().collect()
     }
 
     pub(super) async fn bills(&self, network: &Network) -> Result<Vec<Bill>> {

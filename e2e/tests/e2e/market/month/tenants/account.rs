@@ -1,7 +1,7 @@
 //! One tenant's key and money.
 
 use alloy::primitives::Address;
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use iono_bindings::IERC20;
 use iono_e2e::cli::{field, text};
 use iono_e2e::{Iono, Network};
@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::market::month::daemons::Stage;
 use crate::market::month::record::Bill;
 
+const NOT_FOUND_EXIT_CODE: i32 = 7;
 const DOLLAR_DECIMALS: u8 = 6;
 /// A thousand test dollars, in their smallest unit.
 const STARTING_UNITS: u128 = 1_000_000_000;
@@ -53,6 +54,14 @@ impl Account {
         for fund in self.run("usage list").await?.as_array().context("no list of funds")? {
             self.run(&format!("usage close {}", text(fund, "/fund")?)).await?;
         }
+        Ok(())
+    }
+
+    /// Empties its escrow account. A tenant who has rented only through a spending key, or not at all, has none.
+    pub(super) async fn withdraw_all(&self) -> Result<()> {
+        let output = self.iono.output(&["withdraw", "all"]).await?;
+        let is_empty = matches!(output.status.code(), Some(0 | NOT_FOUND_EXIT_CODE));
+        ensure!(is_empty, "{} cannot withdraw: {output:?}", self.name);
         Ok(())
     }
 

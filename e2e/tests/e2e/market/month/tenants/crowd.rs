@@ -3,13 +3,15 @@
 use anyhow::{Result, ensure};
 use futures::future::join_all;
 use iono_e2e::cli::{number, text};
-use iono_e2e::{Network, hello, http};
+use iono_e2e::{Network, examples, http};
 
 use super::account::Account;
 use crate::market::month::daemons::Stage;
 
 /// The providers have room for this many beside the leases that stay, so each has to be served.
 const TENANTS: usize = 6;
+/// The change to the example's manifest by which that holds, wherever the database runs.
+const SMALLER: (&str, &str) = ("units: 0.25", "units: 0.15");
 
 pub(crate) struct Crowd {
     pub(super) accounts: Vec<Account>,
@@ -37,7 +39,7 @@ impl Crowd {
 /// Returns the lease once its URL has answered.
 async fn rent(network: &Network, account: &Account) -> Result<u64> {
     let nonce = format!("burst-{:x}", rand::random::<u32>());
-    let manifest = hello::manifest(network.dir(), &nonce, 1)?;
+    let manifest = examples::adapt(network.dir(), "hello", &nonce, &[("hello-ionosphere", &nonce), SMALLER])?;
     let deployed = account.run(&format!("deploy {manifest}")).await?;
     let url = text(&deployed, "/urls/0")?;
     ensure!(http::answers(&url, &nonce).await, "{url} does not answer with {nonce}");

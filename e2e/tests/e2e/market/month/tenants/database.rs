@@ -9,7 +9,8 @@ use anyhow::{Context as _, Result, ensure};
 use iono_e2e::http;
 use iono_e2e::services::TestService;
 use iono_testkit::{TEST_TIMEOUT, eventually};
-use iono_time::HOUR;
+use iono_time::{HOUR, unix_now};
+use serde_json::Value;
 use tempfile::TempDir;
 
 use super::account::Account;
@@ -58,6 +59,17 @@ impl Database {
     /// The provider of the replica that serves.
     pub(crate) async fn provider(&self) -> Result<u32> {
         Ok(self.service.serving().await?.first().context("no replica serves")?.provider)
+    }
+
+    /// Waits until the controller has written its status again. This needs no chain.
+    pub(crate) async fn until_status_is_fresh(&self) -> Result<()> {
+        let file = self.account.iono.home().join("services/shop/status.json");
+        let since = unix_now();
+        let is_fresh = || async {
+            let status: Value = serde_json::from_slice(&fs::read(&file).ok()?).ok()?;
+            (status["written_at"].as_u64()? >= since).then_some(())
+        };
+        eventually("a new status of the controller", TEST_TIMEOUT, is_fresh).await
     }
 
     /// Waits for a snapshot from this unix time on. The jump of a day makes one due.
