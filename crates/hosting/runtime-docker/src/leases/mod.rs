@@ -105,6 +105,9 @@ impl Leases {
                 self.discard(&container).await?;
                 continue;
             }
+            if container.is_running() {
+                self.events.histories.mark_planned_stop(&container.id);
+            }
             let options = RestartContainerOptionsBuilder::default().t(container.grace).build();
             tokio::select! {
                 restarted = docker.restart_container(&container.id, Some(options)) => {

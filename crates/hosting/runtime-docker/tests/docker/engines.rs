@@ -139,7 +139,7 @@ async fn other_kinds_of_engine_are_named(#[case] field: &str, #[case] value: Val
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stops_for_snapshots_are_no_crashes() {
+async fn stops_for_snapshots_and_restarts_are_no_crashes() {
     let proxy = DockerProxy::start().unwrap();
     let docker = behind(&proxy);
     let runtime = docker.runtime();
@@ -155,6 +155,8 @@ async fn stops_for_snapshots_are_no_crashes() {
             let replica = replicas(&*runtime, lease, "app").await.remove(0);
             assert_eq!((replica.state, replica.last_exit), (ReplicaState::Ready, None));
         }
+        runtime.restart(lease, None, &NoEndpointUpdater).await.unwrap();
+        assert_eq!(replicas(&*runtime, lease, "app").await[0].last_exit, None);
     })
     .await;
 }
