@@ -99,6 +99,22 @@ async fn a_follower_without_a_websocket_rests_and_notices_logs_late_logs_and_reo
     assert_eq!(rig.stored().await, ["new", "late"]);
 }
 
+#[tokio::test]
+async fn the_base_fee_stays_known_for_price_lists_while_the_follower_rests() {
+    let (rig, _endpoint) = default_rig().await;
+    let rpc = rig.rpc();
+    let mut follower = Follower::new(&rpc, rig.store.clone(), &rig.config, 0, vec![rig.echo]).await.unwrap();
+    with_fast_blocks(&rig, async {
+        while !follower.can_rest() {
+            catch_up(&mut follower).await;
+        }
+        tokio::time::sleep(SHORT_REST).await;
+        assert_eq!(rpc.base_fee(), None, "the head is too old for a transaction");
+        assert!(rpc.followed_base_fee().is_some());
+    })
+    .await;
+}
+
 /// A node that is still on a replaced fork may answer `eth_getLogs`, while all headers come from nodes on the right one.
 #[tokio::test]
 async fn a_log_of_another_fork_is_taken_back_although_no_header_shows_it() {
