@@ -260,6 +260,16 @@ impl TestProvider {
         Ok(())
     }
 
+    /// Kills the daemon with its containers, and deletes the folder of its volumes and manifests.
+    ///
+    /// # Errors
+    /// When the daemon does not run, or the folder cannot be deleted.
+    pub async fn lose_volumes(&mut self) -> Result<()> {
+        self.daemon()?.kill().await?;
+        self.engine.clear(&self.label, self.dir());
+        Ok(std::fs::remove_dir_all(self.dir().join("data/engine"))?)
+    }
+
     /// The id of its process, if it was started.
     #[must_use]
     pub fn pid(&self) -> Option<u32> {

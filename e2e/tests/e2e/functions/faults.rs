@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use alloy::primitives::{B256, U256};
+use alloy::providers::ext::AnvilApi as _;
 use iono_bindings::IFunctionBook::{CallEnded, CallsSettled, Posted, Requested};
 use iono_bindings::IFunctionJudge::NodeSlashed;
 use iono_e2e::Network;
@@ -140,6 +141,25 @@ async fn nodes_that_reach_no_peer_use_the_chain_and_an_overdue_call_is_refunded(
     let shown = net.run(&["fn", "show", "hello"]).await.unwrap();
     assert!(shown["budgets"].as_array().unwrap().iter().all(|budget| budget["reserved"] == "0"), "{shown}");
     assert_eq!(scenario::unaccounted(&net, function).await.unwrap(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repair_replaces_a_node_without_its_disk_whose_lease_is_not_paused() {
+    let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 3).await.unwrap();
+    deploy_hello(&net, "nodes: 3\n").await;
+    net.add_provider().await.unwrap();
+    let provider = &mut net.providers[0];
+    provider.lose_volumes().await.unwrap();
+    provider.json(&["accept-loss"]).await.unwrap();
+    // Without ether the provider cannot pause the lease. It is not ready then, but answers.
+    net.network.anvil.provider().anvil_set_balance(provider.hot_key.address(), U256::ZERO).await.unwrap();
+    provider.start().unwrap();
+    let answers =
+        || async { net.providers[0].json(&["status"]).await.ok()?["caught_up"].as_bool()?.then_some(()) };
+    iono_testkit::eventually("the provider's start", TEST_TIMEOUT, answers).await.unwrap();
+
+    assert_eq!(net.run(&["fn", "repair", "hello", "--providers", "4"]).await.unwrap()["number"], 2);
+    assert_eq!(net.run(&["fn", "call", "hello", "Ada"]).await.unwrap()["paid"], json!([2, 3, 4]));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -141,6 +141,9 @@ async fn find_fitting_leases(rollout: &Rollout<'_>) -> Result<FittingLeases> {
         if provider_has_node || !may_keep_lease(rollout, &lease.words, now).await {
             continue;
         }
+        if has_lost_workload(function.client(), lease.id).await {
+            continue;
+        }
         let Some(secrets) = function.node_leases().secrets(lease.id, &plan.definition).await else {
             continue;
         };
@@ -448,4 +451,11 @@ async fn can_serve(client: &Client, lease: &LeaseWords, min_stake_spon: u32) -> 
         tokio::time::sleep(PAUSE_AFTER_PROBE).await;
     }
     false
+}
+
+/// Whether the provider says that it has nothing to run for a lease, as after the loss of its disk. It should pause such
+/// a lease, but may not have done so yet. Silence is no sign of a loss.
+async fn has_lost_workload(client: &Client, lease: u64) -> bool {
+    let answer = tokio::time::timeout(ANSWER_TIMEOUT, client.lease(lease).services()).await;
+    matches!(answer, Ok(Ok(services)) if services.is_empty())
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use anyhow::Result;
-use iono_e2e::{ServiceDaemon, TestProvider};
+use iono_e2e::ServiceDaemon;
 use iono_time::unix_now;
 
 use super::daemons::{Daemons, Stage};
@@ -47,7 +47,7 @@ impl Damage {
             Fault::CutTenantsEndpoint => stage.tenants_endpoint.cut(),
             Fault::UnmountIndexerDisk => damage.unmounted_disk = Some(daemons.indexer.unmount().await?),
             Fault::LoseHolderDisk(id) => daemons.machine(id).holder.lose_data().await?,
-            Fault::LoseDatabaseDisk => lose_volumes(&mut daemons.machine(database_provider).provider).await?,
+            Fault::LoseDatabaseDisk => daemons.machine(database_provider).provider.lose_volumes().await?,
         }
         Ok(damage)
     }
@@ -111,11 +111,4 @@ impl Damage {
             _ => false,
         }
     }
-}
-
-/// Kills a provider with its containers, and deletes the folder of its volumes.
-async fn lose_volumes(provider: &mut TestProvider) -> Result<()> {
-    provider.daemon()?.kill().await?;
-    provider.engine.clear(&provider.label, provider.dir());
-    Ok(fs::remove_dir_all(provider.dir().join("data/engine"))?)
 }
