@@ -132,11 +132,19 @@ fn report_of(status: &LeaseStatus) -> ProviderReport {
         failing_service: status.services.iter().find(has_telling_problem).map(|service| service.name.clone()),
         has_lost_manifest: status.paused_reason == Some(PausedReason::AwaitingManifest),
         awaits_restore: awaits_restore(&status.services),
-        has_run: status.services.iter().any(|service| service.ready > 0 || service.last_exit.is_some()),
+        has_run: status.services.iter().any(has_run),
         manifest_hash: status.manifest_hash,
         rollout: rollout_of(&status.services),
         is_cut: codes.contains(&api::Problem::ABUSE),
     }
+}
+
+/// Whether a service serves, or has had a run before the present one. Its `last_exit` alone does not tell, since a
+/// provider leaves out the exit of a stop for a snapshot.
+fn has_run(service: &ServiceStatus) -> bool {
+    let has_exited =
+        service.last_exit.is_some() || service.replicas.iter().any(|replica| replica.last_exit.is_some());
+    service.ready > 0 || service.restarts > 0 || has_exited
 }
 
 /// How far a provider has come with the manifest that it has. Until it is through with all services, it reports a
@@ -245,6 +253,13 @@ mod tests {
         for (services, expected) in cases {
             assert_eq!(rollout_of(&services), expected, "{services:?}");
         }
+    }
+
+    #[test]
+    fn a_service_that_starts_again_after_a_snapshot_has_run() {
+        let first_start = service(1, 0, Some("starting"));
+        assert!(!has_run(&first_start));
+        assert!(has_run(&ServiceStatus { restarts: 1, ..first_start }));
     }
 
     #[test]
