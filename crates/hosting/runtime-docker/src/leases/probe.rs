@@ -161,7 +161,8 @@ enum ExitOutcome {
     Failed(String),
 }
 
-fn judge_exits(container: &Container, history: &ContainerHistory) -> ExitOutcome {
+/// `earlier_exits` is the number of exits that the container had when the wait began.
+fn judge_exits(container: &Container, history: &ContainerHistory, earlier_exits: u32) -> ExitOutcome {
     let Some(exit) = &history.last_exit else { return ExitOutcome::KeepWaiting };
     if exit.reason == ExitReason::Completed && container.restart != RestartPolicy::Always {
         return ExitOutcome::Completed;
@@ -170,8 +171,11 @@ fn judge_exits(container: &Container, history: &ContainerHistory) -> ExitOutcome
     // Exits before a run that is still loading do not count.
     let has_started_again = history.started_at.is_some_and(|started_at| started_at > exit.at);
     let is_loading = has_started_again && container.is_running();
-    // Stops that were asked for are no crashes. A database has one for each snapshot.
-    let keeps_crashing = history.crashes.is_some_and(|crashes| crashes.count >= MAX_CRASHES);
+    // The exits of its whole life do not count, since a database has one for each snapshot.
+    let quick_crashes = history.crashes.map_or(0, |crashes| crashes.count);
+    // A long run ends a series of quick crashes, so a model that runs out of memory while it loads needs this count.
+    let exits_in_wait = history.exits.saturating_sub(earlier_exits);
+    let keeps_crashing = quick_crashes.max(exits_in_wait) >= MAX_CRASHES;
     if stays_stopped || (keeps_crashing && !is_loading) {
         return ExitOutcome::Failed(format!("it exited with code {} ({})", exit.code, exit.reason));
     }
@@ -210,6 +214,7 @@ pub(super) async fn wait_ready(
         sleep(STATE_CHECK_INTERVAL).await;
         return Ok(());
     }
+    let earlier_exits = events.histories.get(&container.id).map_or(0, |history| history.exits);
     let mut last_state_check = start;
     loop {
         let timed_out = start.elapsed() >= container.ready_within;
@@ -226,7 +231,7 @@ pub(super) async fn wait_ready(
 
         // An exit can end the wait: with success if the container has completed its work, or else as a failure.
         let history = events.histories.get(&container.id).unwrap_or_default();
-        let failure = match judge_exits(container, &history) {
+        let failure = match judge_exits(container, &history, earlier_exits) {
             ExitOutcome::Completed => return Ok(()),
             ExitOutcome::Failed(reason) => Some(reason),
             ExitOutcome::KeepWaiting if timed_out => {
