@@ -156,8 +156,8 @@ impl Rpc {
         self.heads.recent()?.header.base_fee
     }
 
-    /// As [`Rpc::base_fee`], but also that of the block at which idle followers rest on a fast chain. It can be a minute
-    /// old, which is good enough for a price list and not for a transaction.
+    /// As [`Rpc::base_fee`], but also that of the block at which idle followers rest on a fast chain. It can be twice
+    /// [`MAX_REST`](crate::MAX_REST) old. That is good enough for a provider's prices, and not for a transaction's fee.
     #[must_use]
     pub fn followed_base_fee(&self) -> Option<u64> {
         self.heads.followed()?.header.base_fee

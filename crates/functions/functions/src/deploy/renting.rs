@@ -453,8 +453,8 @@ async fn can_serve(client: &Client, lease: &LeaseWords, min_stake_spon: u32) -> 
     false
 }
 
-/// Whether the provider says that it has nothing to run for a lease, as after the loss of its disk. It should pause such
-/// a lease, but may not have done so yet. Silence is no sign of a loss.
+/// Whether the provider says that it has no manifest for a lease, as after the loss of its disk. It should pause such a
+/// lease, but may not have done so yet. Silence is no sign of a loss.
 async fn has_lost_workload(client: &Client, lease: u64) -> bool {
     let answer = tokio::time::timeout(ANSWER_TIMEOUT, client.lease(lease).services()).await;
     matches!(answer, Ok(Ok(services)) if services.is_empty())
