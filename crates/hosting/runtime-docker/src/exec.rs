@@ -1,6 +1,8 @@
 //! Commands in replicas. The engine's stream is read directly: the bytes of a terminal must not be parsed as
 //! frames, and a half-close has to reach the process.
 
+mod kill;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,14 +18,14 @@ use hyper::{Request, StatusCode, header};
 use hyper_util::rt::TokioIo;
 use iono_primitives::LeaseId;
 use iono_runtime::{ExecInput, ExecOutput, ExecRequest, ExecSession, OutputKind, RuntimeError, TtySize};
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::Instrument as _;
 
+use self::kill::KillSwitch;
+use crate::engine::labels::Container;
 use crate::engine::{Engine, to_runtime_error};
 
 const CHUNK_BYTES: usize = 64 * 1024;
@@ -33,9 +35,6 @@ const QUEUE_LENGTH: usize = 32;
 /// How often, and at which interval, the engine is asked for a command's exit code: for 5 s.
 const EXIT_CODE_ATTEMPTS: u32 = 250;
 const EXIT_CODE_INTERVAL: Duration = Duration::from_millis(20);
-/// How often, and at which interval, the engine is asked for a command's process id: for 25 s.
-const PID_ATTEMPTS: u32 = 250;
-const PID_INTERVAL: Duration = Duration::from_millis(100);
 /// The first byte of a frame with standard error.
 const STDERR_FRAME: u8 = 2;
 
@@ -56,17 +55,20 @@ pub(crate) async fn exec(
     }
     let container = engine.running_container(lease, &request.service, request.replica).await?;
     let span = tracing::info_span!("lease", id = lease.0);
-    start(engine, &container.id, request.command, request.tty, request.user).instrument(span).await
+    start(engine, &container, request.command, request.tty, request.user).instrument(span).await
 }
 
 /// Starts a command in a running container.
 pub(crate) async fn start(
     engine: &Arc<Engine>,
-    container: &str,
+    container: &Container,
     command: Vec<String>,
     tty: Option<TtySize>,
     user: Option<String>,
 ) -> Result<ExecSession, RuntimeError> {
+    let kill_switch = KillSwitch::new(container, user.as_deref());
+    let terminal_type = tty.map(|_| "TERM=xterm-256color".to_owned());
+    let environment = terminal_type.into_iter().chain(kill_switch.variable());
     let config = ExecConfig {
         attach_stdin: Some(true),
         attach_stdout: Some(true),
@@ -74,12 +76,12 @@ pub(crate) async fn start(
         tty: Some(tty.is_some()),
         cmd: Some(command),
         user,
-        env: tty.map(|_| vec!["TERM=xterm-256color".to_owned()]),
+        env: Some(environment.collect()),
         ..Default::default()
     };
-    let id = engine.docker()?.create_exec(container, config).await.map_err(to_runtime_error)?.id;
+    let id = engine.docker()?.create_exec(&container.id, config).await.map_err(to_runtime_error)?.id;
     let raw = hijack(engine.socket(), &id, tty.is_some()).await?;
-    let command = Command { engine: Arc::clone(engine), id, container: container.to_owned() };
+    let command = Command { engine: Arc::clone(engine), id, kill_switch };
     if let Some(size) = tty {
         command.resize(size).await;
     }
@@ -128,7 +130,7 @@ async fn hijack(socket: &Path, id: &str, tty: bool) -> Result<RawStream, Runtime
 struct Command {
     engine: Arc<Engine>,
     id: String,
-    container: String,
+    kill_switch: KillSwitch,
 }
 
 impl Command {
@@ -149,7 +151,7 @@ impl Command {
         let ended = tokio::select! {
             ended = reading => ended,
             () = self.write(writer, inputs) => Ok(()),
-            () = stop.cancelled() => return self.kill_process().await,
+            () = stop.cancelled() => return self.kill_switch.kill(&self.engine, &self.id).await,
         };
         let last = match ended {
             Ok(()) => self.exit_code().await.map(ExecOutput::Exit),
@@ -196,40 +198,6 @@ impl Command {
             tokio::time::sleep(EXIT_CODE_INTERVAL).await;
         }
         Err(RuntimeError::Engine("the command's exit code is not known".to_owned()))
-    }
-
-    /// Kills a command whose reader is gone. The engine has no call for this, so the process gets the signal
-    /// directly, if it still belongs to this container: process ids are reused.
-    async fn kill_process(&self) {
-        let Some(pid) = self.pid().await else { return };
-        let cgroup = std::fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
-        if cgroup.contains(&self.container)
-            && let Err(error) = kill(Pid::from_raw(pid), Signal::SIGKILL)
-        {
-            tracing::warn!(%error, pid, "a command that nobody reads any more goes on");
-        }
-    }
-
-    /// The process id, `None` when the process has ended. A busy engine knows the id only some time after the
-    /// start.
-    async fn pid(&self) -> Option<i32> {
-        for _ in 0..PID_ATTEMPTS {
-            if let Ok(docker) = self.engine.docker()
-                && let Ok(inspected) = docker.inspect_exec(&self.id).await
-            {
-                let is_running = inspected.running == Some(true);
-                if !is_running && inspected.exit_code.is_some() {
-                    return None;
-                }
-                let pid = inspected.pid.and_then(|pid| i32::try_from(pid).ok()).filter(|pid| *pid > 1);
-                if is_running && pid.is_some() {
-                    return pid;
-                }
-            }
-            tokio::time::sleep(PID_INTERVAL).await;
-        }
-        tracing::warn!(exec = self.id, "the engine does not know a command that nobody reads any more");
-        None
     }
 }
 

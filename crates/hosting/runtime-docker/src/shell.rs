@@ -20,7 +20,7 @@ pub(crate) struct ContainerShell {
 #[async_trait]
 impl ReplicaShell for ContainerShell {
     async fn start(&self, command: Vec<String>) -> Result<ExecSession, RuntimeError> {
-        exec::start(&self.engine, &self.container.id, command, None, None).await
+        exec::start(&self.engine, &self.container, command, None, None).await
     }
 
     /// Bytes that the container may still write below a folder, or `None` in `/dev` and in a mount with a size of its

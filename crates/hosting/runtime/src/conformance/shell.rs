@@ -97,14 +97,17 @@ pub async fn dropping_a_shell_ends_it(harness: &dyn Harness) {
         // The service logs, ten times a second, whether the process whose id is in `/pid` exists.
         let line = "while true; do [ -e /proc/$(cat /pid 2>/dev/null || echo x) ] && echo alive || echo gone; sleep 0.1; done";
         runtime.apply(&workload(lease, vec![shell(harness, "app", line)]), &NoEndpointUpdater).await.expect("applied");
-        let request = ExecRequest {
+        let sleeper = |pid_file: &str| ExecRequest {
             user: None,
             service: "app".to_owned(),
             replica: None,
-            command: ["/bin/sh", "-c", "echo $$ > /pid; exec sleep 1000"].map(str::to_owned).to_vec(),
+            command: crate::shell::command(r#"echo $$ > "$1"; exec sleep 1000"#, &[pid_file]),
             tty: None,
         };
-        let session = runtime.exec(lease, request).await.expect("a command");
+        let _other_session = runtime.exec(lease, sleeper("/other")).await.expect("another command");
+        let is_other_alive = async || run(&*runtime, lease, "app", "kill -0 $(cat /other)", "").await.code == 0;
+        eventually("the other command runs", async || is_other_alive().await.then_some(())).await;
+        let session = runtime.exec(lease, sleeper("/pid")).await.expect("a command");
         eventually("the command runs", async || {
             log_text(&*runtime, lease, "app").await.ends_with("alive").then_some(())
         })
@@ -112,6 +115,7 @@ pub async fn dropping_a_shell_ends_it(harness: &dyn Harness) {
         drop(session);
         eventually("the command is gone", async || log_text(&*runtime, lease, "app").await.ends_with("gone").then_some(()))
             .await;
+        assert!(is_other_alive().await, "the other command was ended too");
     })
     .await;
 }
