@@ -67,11 +67,13 @@ pub async fn disk_filler_is_stopped(harness: &dyn Harness) {
         // Applying the same workload again does not undo the stop.
         runtime.apply(&desired, &NoEndpointUpdater).await.expect("nothing to do");
         assert_eq!(reason(&*runtime).await, Some(ExitReason::DiskQuota));
-        // A runtime that has lost its state finds the same reason. It may have to wait, since a sandbox takes a moment
-        // to end.
-        let fresh = harness.without_state();
-        let seen = eventually("a new runtime sees the stop", async || reason(&*fresh).await).await;
-        assert_eq!(seen, ExitReason::DiskQuota);
+        // A runtime that has lost its state finds the same reason. In a sandbox, the reason is recorded only a moment
+        // after the container's end, so each look takes a new runtime.
+        eventually("a new runtime sees why it was stopped", async || {
+            let seen = reason(&*harness.without_state()).await?;
+            (seen == ExitReason::DiskQuota).then_some(())
+        })
+        .await;
         // A restart makes a new container, which lacks the large file.
         runtime.restart(lease, Some("filler"), &NoEndpointUpdater).await.expect("restarted");
         runtime.apply(&desired, &NoEndpointUpdater).await.expect("started afresh");
