@@ -15,8 +15,9 @@ use iono_time::unix_now;
 
 use crate::market::any_wallet;
 
-/// What the deployer changes in the plan if the test waits for an era's end: a 24th of each delay.
-const SHORTER_DELAYS: &str = r#"sed -i 's/"1d"/"1h"/; s/"3h"/"450s"/; s/"7d"/"7h"/; s/"14d"/"14h"/' "$1""#;
+/// What the deployer changes in the plan if the test waits for an era's end: a 24th of each delay. Only `judge_delay`
+/// stays, since it has to exceed `unbonding` by three days.
+const SHORTER_DELAYS: &str = r#"sed -i 's/"1d"/"1h"/; s/"3h"/"450s"/; s/"7d"/"7h"/' "$1""#;
 /// The Slark nodes that a quorum needs.
 const QUORUM_NODES: u32 = 5;
 const LICENSES_PER_NODE: u32 = 10;
