@@ -98,6 +98,13 @@ impl Transactor {
         units: U256,
         transactions: GasUse,
     ) -> Result<WholePrice> {
+        let read = async { tokio::try_join!(self.dollar_rates(), self.highest_gas(transactions)) };
+        let (rates, gas) = Box::pin(read).await?;
+        Ok(rates.whole_price(token, units, gas))
+    }
+
+    /// The gas of the [highest price](Self::highest_price), for a caller who has read the rates already.
+    pub async fn highest_gas(&self, transactions: GasUse) -> Result<Gas> {
         let chain = self.chain();
         let payment = async {
             match self.address().await {
@@ -105,15 +112,13 @@ impl Transactor {
                 Err(_) => Ok(GasPayment::Ether),
             }
         };
-        let (rates, mut costs, payment) =
-            Box::pin(async { tokio::try_join!(self.dollar_rates(), chain.gas_costs(), payment) }).await?;
+        let (mut costs, payment) = Box::pin(async { tokio::try_join!(chain.gas_costs(), payment) }).await?;
         costs.price.base_fee = costs.price.base_fee.saturating_mul(BASE_FEE_MULTIPLE);
         let gas_units = payment.expected(costs, transactions).units;
-        let gas = match payment {
+        Ok(match payment {
             GasPayment::Token(_) => Gas { wei: U256::ZERO, token_units: gas_units },
             GasPayment::Ether | GasPayment::Sponsored => Gas { wei: gas_units, token_units: U256::ZERO },
-        };
-        Ok(rates.whole_price(token, units, gas))
+        })
     }
 
     /// Emits the [highest price](Self::highest_price) of a payment. The payment does not depend on that, so nothing is

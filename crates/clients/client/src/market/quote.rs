@@ -158,9 +158,10 @@ impl Client {
         options: &QuoteOptions,
     ) -> Result<QuoteWithGas> {
         let chain = self.chain();
-        let tokens = self.tokens_at_feed_prices().await?;
+        let rates = self.dollar_rates().await?;
+        let tokens = &rates.tokens;
         let filter = ProviderFilter::from_names(chain, &deployment.providers).await?;
-        let draft = OrderDraft::new(deployment, &tokens, self.default_token(), &options.price, None, filter)?;
+        let draft = OrderDraft::new(deployment, tokens, self.default_token(), &options.price, None, filter)?;
         for note in &draft.notes {
             self.emit(note.clone());
         }
@@ -196,7 +197,7 @@ impl Client {
         // Estimate the price from recent bids. Each has its provider's gas, spread over that order's duration. So the
         // gas is taken out of the bids, and added again for this order's duration.
         let gas_dollars = median_gas_dollars(&offers);
-        let prices = BidPrices::recent_without_gas(self, &tokens, options.blocks, gas_dollars).await?;
+        let prices = BidPrices::recent_without_gas(self, tokens, options.blocks, gas_dollars).await?;
         let range =
             prices.for_resources(&resources).map(|rent| rent.plus(per_hour(gas_dollars, draft.duration)));
         let lists = price_lists(&offers, &resources, draft.duration);
@@ -222,7 +223,8 @@ impl Client {
             providers,
             unavailable: deployment.unavailable.clone(),
         };
-        let whole_price = self.highest_price(&draft.token, quote.reserve.units, LEASE_GAS).await?;
+        let gas = self.transactor.highest_gas(LEASE_GAS).await?;
+        let whole_price = rates.whole_price(token, quote.reserve.units, gas);
         Ok(QuoteWithGas { quote, provider_gas_dollars: gas_dollars, current_price_lists, whole_price })
     }
 }
