@@ -21,7 +21,6 @@ use iono_runtime::{ExecInput, ExecOutput, ExecRequest, ExecSession, OutputKind, 
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
-use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::Instrument as _;
 
 use self::kill::KillSwitch;
@@ -87,14 +86,10 @@ pub(crate) async fn start(
     }
     let (reader, writer) = tokio::io::split(raw);
     let (input, inputs) = mpsc::channel(QUEUE_LENGTH);
-    let (outputs, output) = mpsc::channel(QUEUE_LENGTH);
-    let stop = CancellationToken::new();
-    tokio::spawn(command.run(reader, writer, tty.is_some(), inputs, outputs, stop.clone()).in_current_span());
+    let (outputs, mut output) = mpsc::channel(QUEUE_LENGTH);
+    tokio::spawn(command.run(reader, writer, tty.is_some(), inputs, outputs).in_current_span());
     // The stream owns the command: dropping it ends the command.
-    let owner: DropGuard = stop.drop_guard();
-    let output = futures::stream::unfold((output, owner), |(mut output, owner)| async move {
-        output.recv().await.map(|item| (item, (output, owner)))
-    });
+    let output = futures::stream::poll_fn(move |context| output.poll_recv(context));
     Ok(ExecSession { input, output: output.boxed() })
 }
 
@@ -134,8 +129,8 @@ struct Command {
 }
 
 impl Command {
-    /// Passes input and output until the command ends, and then sends its exit code. `stop` is cancelled when the
-    /// caller drops the output, which kills the command.
+    /// Passes input and output until the command ends, and then sends its exit code. If the caller drops the
+    /// output before that, the command is killed.
     async fn run(
         self,
         reader: ReadHalf<RawStream>,
@@ -143,7 +138,6 @@ impl Command {
         tty: bool,
         inputs: mpsc::Receiver<ExecInput>,
         outputs: mpsc::Sender<Result<ExecOutput, RuntimeError>>,
-        stop: CancellationToken,
     ) {
         let reading = async {
             if tty { read_terminal(reader, &outputs).await } else { read_frames(reader, &outputs).await }
@@ -151,8 +145,12 @@ impl Command {
         let ended = tokio::select! {
             ended = reading => ended,
             () = self.write(writer, inputs) => Ok(()),
-            () = stop.cancelled() => return self.kill_switch.kill(&self.engine, &self.id).await,
+            () = outputs.closed() => Ok(()),
         };
+        // The reading also ends without a caller, when it has more output to pass on.
+        if outputs.is_closed() {
+            return self.kill_switch.kill(&self.engine, &self.id).await;
+        }
         let last = match ended {
             Ok(()) => self.exit_code().await.map(ExecOutput::Exit),
             Err(error) => Err(stream_error(error)),

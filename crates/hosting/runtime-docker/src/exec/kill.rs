@@ -4,7 +4,6 @@
 //! that the engine names is not the command's: gVisor names a helper whose death the command survives, and Kata names
 //! the whole virtual machine. There the command gets a *mark* in its environment, by which a script finds it.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bollard::exec::StartExecOptions;
@@ -20,8 +19,8 @@ use crate::engine::{Engine, to_runtime_error};
 const PID_ATTEMPTS: u32 = 250;
 const PID_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Kills the process that has the mark `$1`. Its children inherit the mark, and may be meant to outlive it, as with
-/// `nohup`. Unlike them, a command has no parent inside the container, so its `PPid` is 0.
+/// Kills the command with the mark `$1`, but not its children, which may be meant to outlive it, as with `nohup`. They
+/// inherit the mark, but only the command has no parent inside the container, which shows as a `PPid` of 0.
 const KILL_SCRIPT: &str = r#"
 for process in /proc/[0-9]*; do
   grep -q '^PPid:[[:space:]]*0$' "$process/status" || continue
@@ -51,7 +50,7 @@ impl KillSwitch {
     }
 
     pub(super) async fn kill(&self, engine: &Engine, exec_id: &str) {
-        // This also waits until the command has started, before which the script would not find it.
+        // The script needs no process id, but it cannot find a command that has not started yet.
         let Some(pid) = running_pid(engine, exec_id).await else { return };
         let killed = match &self.mark {
             Some(mark) => self.kill_in_sandbox(engine, mark).await,
@@ -82,11 +81,8 @@ impl KillSwitch {
     }
 }
 
-/// The time tells a mark from those of the commands that an earlier process of this daemon has started.
 fn new_mark() -> String {
-    static COMMANDS: AtomicU64 = AtomicU64::new(0);
-    let number = COMMANDS.fetch_add(1, Ordering::Relaxed);
-    format!("IONO_COMMAND={}-{number}", iono_time::unix_now())
+    format!("IONO_COMMAND={:016x}", rand::random::<u64>())
 }
 
 /// A command's process id, or `None` when it has ended. A busy engine knows the id only some time after the start.
