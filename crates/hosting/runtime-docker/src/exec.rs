@@ -147,7 +147,7 @@ impl Command {
             () = self.write(writer, inputs) => Ok(()),
             () = outputs.closed() => Ok(()),
         };
-        // The reading also ends without a caller, when it has more output to pass on.
+        // This is checked for every branch, since `reading` too ends when it cannot pass output on to the caller.
         if outputs.is_closed() {
             return self.kill_switch.kill(&self.engine, &self.id).await;
         }
