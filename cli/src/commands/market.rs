@@ -30,9 +30,9 @@ pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
     let query =
         MarketQuery { gpu: args.gpu, region: args.region, blocks: args.blocks, timeout: args.timeout };
     let client = context.client().await?;
-    let market = client.market(&query).await?;
-    let false_ends = FalseEnds::all(client.chain()).await?;
-    let abuse_ends = AbuseEnds::all(client.chain()).await?;
+    let chain = client.chain();
+    let (market, false_ends, abuse_ends) =
+        tokio::try_join!(client.market(&query), FalseEnds::all(chain), Box::pin(AbuseEnds::all(chain)))?;
     for Listing { registered, offer_error, .. } in &market.providers {
         if let Some(why) = offer_error {
             context.output.note(&format!("provider {} does not say its prices: {why}", registered.provider));

@@ -123,20 +123,16 @@ impl Client {
 
     /// Reads the market. Needs no account.
     pub async fn market(&self, query: &MarketQuery) -> Result<Market> {
-        let chain = self.chain();
-        let tokens = self.tokens_at_feed_prices().await?;
-        let (all, prices) =
-            tokio::try_join!(Provider::all(chain), BidPrices::recent(self, &tokens, query.blocks))?;
-        let candidates: Vec<&Provider> = all.iter().filter(|provider| may_fit(provider, query)).collect();
+        // Providers may take longer to answer than a node keeps the state of a block, so they are asked afterwards.
+        let read = |client| Box::pin(OnChain::read(client, query));
+        let OnChain { candidates, speeds, measured, prices, history } =
+            self.read_preferring_snapshot(read).await?;
         self.emit(Event::AskingPrices);
-        let offers = offers::fetch(candidates.clone(), query.timeout).await;
+        let offers = offers::fetch(&candidates, query.timeout).await;
+
         let shown: Vec<&Provider> =
-            candidates.into_iter().filter(|provider| fits(provider, query, &offers)).collect();
-        // Some nodes lack old blocks. All else is shown without them.
-        let history = prices.history(chain).await.unwrap_or_default();
+            candidates.iter().filter(|provider| fits(provider, query, &offers)).collect();
         let gpus = free_gpus(&shown, &offers, query.gpu.as_ref());
-        let speeds = CpuSpeed::all(chain, all.len() as u32).await?;
-        let measured = measurements(self, &shown).await.unwrap_or_default();
         let listing =
             |provider: &&Provider| listing(provider, &offers, speeds.get(&provider.id).copied(), &measured);
         Ok(Market {
@@ -150,9 +146,38 @@ impl Client {
     }
 }
 
+/// What the chain says of the market.
+struct OnChain {
+    /// The providers that may match the query.
+    candidates: Vec<Provider>,
+    /// The registered speeds of processors, by the provider's number.
+    speeds: BTreeMap<u32, CpuSpeed>,
+    measured: Measurements,
+    prices: BidPrices,
+    history: Vec<PricePeriod>,
+}
+
+impl OnChain {
+    async fn read(client: Client, query: &MarketQuery) -> Result<Self> {
+        let chain = client.chain();
+        let tokens = client.tokens_at_feed_prices().await?;
+        let (all, prices) =
+            tokio::try_join!(Provider::all(chain), BidPrices::recent(&client, &tokens, query.blocks))?;
+        let provider_count = all.len() as u32;
+        let candidates: Vec<Provider> = all.into_iter().filter(|provider| may_fit(provider, query)).collect();
+        // Some nodes lack old blocks. All else is shown without them.
+        let (history, measured) = tokio::join!(prices.history(chain), measurements(&client, &candidates));
+        let history = history.unwrap_or_default();
+        let measured = measured.unwrap_or_default();
+        // This read comes last, so that it fails if the two above have failed only because a snapshot has expired.
+        let speeds = CpuSpeed::all(chain, provider_count).await?;
+        Ok(Self { candidates, speeds, measured, prices, history })
+    }
+}
+
 /// `None` when no provider has GPUs, or the RPC does not give the logs.
-async fn measurements(client: &Client, shown: &[&Provider]) -> Option<Measurements> {
-    shown.iter().find(|provider| provider.gpus() > 0)?;
+async fn measurements(client: &Client, providers: &[Provider]) -> Option<Measurements> {
+    providers.iter().find(|provider| provider.gpus() > 0)?;
     let (measured, is_complete) = Measurements::read(client.chain(), MEASUREMENTS_LIMIT).await.ok()?;
     if !is_complete {
         client.emit(Event::OlderLogsSkipped { what: "speeds of GPUs" });
