@@ -1,5 +1,6 @@
 //! The shell of a container, in which the provider's scripts run as the container's user.
 
+use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use iono_runtime::{ExecSession, ReplicaShell, RuntimeError};
 use crate::engine::Engine;
 use crate::engine::labels::Container;
 use crate::volumes::{self, Volumes};
-use crate::{exec, layer_size};
+use crate::{exec, layer_size, volume_file};
 
 pub(crate) struct ContainerShell {
     pub(crate) engine: Arc<Engine>,
@@ -36,5 +37,13 @@ impl ReplicaShell for ContainerShell {
         // A copy must not fail because the layer cannot be measured now. The disk watch enforces the limit.
         let layer = layer_size::by_engine(engine, &container.id).await;
         Ok(Some(container.quota.saturating_sub(layer.unwrap_or(0) + volumes.image_volume_bytes(container))))
+    }
+
+    async fn open_on_host(&self, real_path: &str) -> Option<File> {
+        // A sandbox caches its files, and would not notice a change from outside.
+        if self.container.is_sandboxed {
+            return None;
+        }
+        volume_file::open_to_write(&self.container.mounts, real_path).await
     }
 }

@@ -1,10 +1,11 @@
-//! Reads one regular file of a volume from the host, as a tar archive. The engine would pass it through a second
-//! process, a pipe and a socket, which takes as long as the rest of a download. Folders and links are left to it.
+//! Reaches one regular file of a volume from the host: to read it as a tar archive, or to write an upload into it. The
+//! engine would pass the bytes through a second process, a pipe and a socket, which takes as long as the rest of a
+//! copy. Folders and links are left to it.
 
-use std::fs::File;
+use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _};
 use std::os::fd::{AsRawFd as _, OwnedFd};
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use bollard::models::MountPoint;
 use bytes::Bytes;
@@ -13,6 +14,8 @@ use iono_runtime::{ByteStream, RuntimeError};
 use nix::fcntl::{OFlag, open, openat};
 use nix::sys::stat::Mode;
 use tokio::task::spawn_blocking;
+
+use crate::volumes::is_declared_by_image;
 
 /// Bytes of the file that are read and sent at a time.
 const PIECE_BYTES: u64 = 256 << 10;
@@ -25,10 +28,10 @@ pub(crate) async fn archive(mounts: &[MountPoint], path: &str) -> Option<ByteStr
     if path.ends_with('/') || path.ends_with("/.") {
         return None;
     }
-    let (volume, relative) = innermost_mount(mounts, path)?;
-    let relative = relative.to_owned();
+    let (mount, relative) = innermost_mount(mounts, path)?;
+    let volume = PathBuf::from(mount.source.as_ref()?);
     let opened = spawn_blocking(move || {
-        let file = open_beneath(Path::new(&volume), &relative)?;
+        let file = open_beneath(&volume, &relative, File::options().read(true))?;
         let (header, size) = header(&file, Path::new(relative.file_name()?)).ok()?;
         Some((file, header, size))
     });
@@ -36,11 +39,23 @@ pub(crate) async fn archive(mounts: &[MountPoint], path: &str) -> Option<ByteStr
     Some(tar_stream(file, header, size))
 }
 
-/// The folder on the host of the innermost mount that contains `path`, and the rest of the path below that mount.
-fn innermost_mount<'a>(mounts: &[MountPoint], path: &'a str) -> Option<(String, &'a Path)> {
+/// Opens the file at `path` in a container for writing; `None` unless it is a regular file in a mount that the container
+/// may write. A volume that only the image declares is left out too, since no file system limits its size.
+pub(crate) async fn open_to_write(mounts: &[MountPoint], path: &str) -> Option<File> {
+    let (mount, relative) = innermost_mount(mounts, path)?;
+    if mount.rw != Some(true) || is_declared_by_image(mount) {
+        return None;
+    }
+    let volume = PathBuf::from(mount.source.as_ref()?);
+    let opened = spawn_blocking(move || open_beneath(&volume, &relative, File::options().write(true)));
+    opened.await.ok()?
+}
+
+/// The innermost mount that contains `path`, and the rest of the path below that mount.
+fn innermost_mount<'a>(mounts: &'a [MountPoint], path: &str) -> Option<(&'a MountPoint, PathBuf)> {
     let containing = mounts.iter().filter_map(|mount| {
         let relative = Path::new(path).strip_prefix(mount.destination.as_ref()?).ok()?;
-        Some((mount.source.clone()?, relative))
+        Some((mount, relative.to_owned()))
     });
     containing.min_by_key(|(_, relative)| relative.as_os_str().len())
 }
@@ -72,7 +87,7 @@ fn tar_stream(file: File, header: Bytes, size: u64) -> ByteStream {
 
 /// Opens a regular file inside a volume. Follows no link and opens no device or pipe, whatever the tenant renames
 /// meanwhile. `openat2` would do this in one call, but systemd's `RestrictSUIDSGID=` blocks it.
-fn open_beneath(volume: &Path, relative: &Path) -> Option<File> {
+fn open_beneath(volume: &Path, relative: &Path, options: &OpenOptions) -> Option<File> {
     let flags = OFlag::O_PATH | OFlag::O_CLOEXEC;
     let step = |folder: OwnedFd, part| match part {
         Component::Normal(name) => openat(folder, name, flags | OFlag::O_NOFOLLOW, Mode::empty()).ok(),
@@ -83,8 +98,8 @@ fn open_beneath(volume: &Path, relative: &Path) -> Option<File> {
     if !found.metadata().ok()?.is_file() {
         return None;
     }
-    // A descriptor with `O_PATH` cannot be read. Its entry in `/proc` opens the very same file for reading.
-    File::open(format!("/proc/self/fd/{}", found.as_raw_fd())).ok()
+    // A descriptor with `O_PATH` can be neither read nor written. Its entry in `/proc` opens the very same file.
+    options.open(format!("/proc/self/fd/{}", found.as_raw_fd())).ok()
 }
 
 /// What comes before the content, and the size that it states.
@@ -109,14 +124,15 @@ fn read_piece(file: &File, count: u64) -> io::Result<Bytes> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use std::os::unix::fs::symlink;
+    use std::os::unix::fs::{FileExt as _, symlink};
 
     use super::*;
 
     fn mount(source: &Path, destination: &str) -> MountPoint {
         std::fs::create_dir_all(source).unwrap();
         let source = Some(source.display().to_string());
-        MountPoint { source, destination: Some(destination.to_owned()), ..MountPoint::default() }
+        let destination = Some(destination.to_owned());
+        MountPoint { source, destination, rw: Some(true), ..MountPoint::default() }
     }
 
     #[tokio::test]
@@ -157,6 +173,29 @@ mod tests {
             assert!(archive(&mounts, &format!("/data/{name}")).await.is_none(), "{name}");
         }
         assert!(archive(&mounts, "/datafile").await.is_none());
+
+        assert!(open_to_write(&mounts, "/data/file").await.is_some());
+        for name in ["link", "folder/outside", "../outside", "pipe", "", "missing"] {
+            assert!(open_to_write(&mounts, &format!("/data/{name}")).await.is_none(), "{name}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_file_is_written_in_place_and_only_where_the_container_may_write() {
+        let dir = tempfile::tempdir().unwrap();
+        let outer = mount(dir.path(), "/data");
+        let read_only = MountPoint { rw: Some(false), ..mount(&dir.path().join("sealed"), "/data/sealed") };
+        let in_memory = MountPoint { source: None, ..mount(&dir.path().join("ram"), "/data/ram") };
+        let mounts = [outer, read_only, in_memory];
+        for name in ["file", "sealed/file", "ram/file"] {
+            std::fs::write(dir.path().join(name), "old text").unwrap();
+        }
+
+        let file = open_to_write(&mounts, "/data/file").await.unwrap();
+        file.write_all_at(b"new", 0).unwrap();
+        assert_eq!(std::fs::read_to_string(dir.path().join("file")).unwrap(), "new text");
+        assert!(open_to_write(&mounts, "/data/sealed/file").await.is_none());
+        assert!(open_to_write(&mounts, "/data/ram/file").await.is_none());
     }
 
     #[tokio::test]

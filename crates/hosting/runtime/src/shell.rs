@@ -1,5 +1,7 @@
 //! Scripts that the provider runs with the shell of a replica's image, where an engine has no call for a task.
 
+use std::fs::File;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _};
@@ -47,6 +49,12 @@ pub trait ReplicaShell: Send + Sync {
     /// # Errors
     /// When the engine does not answer.
     async fn room(&self, real_folder: &str) -> Result<Option<u64>, RuntimeError>;
+
+    /// Opens an existing file of the replica for writing by this process. `None` if only the replica can write it.
+    /// `real_path` has no symbolic links. It comes from the replica, so an engine must not trust it.
+    async fn open_on_host(&self, _real_path: &str) -> Option<File> {
+        None
+    }
 }
 
 /// The command that runs a script with these arguments.
@@ -132,42 +140,80 @@ pub(crate) async fn run_with_input(
     shell: &dyn ReplicaShell,
     script: &str,
     arguments: &[&str],
-    mut input: ByteStream,
+    input: ByteStream,
 ) -> Result<Finished, RuntimeError> {
-    let ExecSession { input: stdin, mut output } = shell.start(command(script, arguments)).await?;
-    let mut finished = Finished::default();
-    let mut input_error = None;
-    let write = async {
-        while let Some(piece) = input.next().await {
-            let bytes = match piece {
-                Ok(bytes) => bytes,
-                Err(error) => {
-                    input_error = Some(error);
+    let started = StartedScript::start(shell, script, arguments).await?;
+    started.finish(input).await
+}
+
+/// A script that has been started, and has got no input yet.
+pub(crate) struct StartedScript {
+    session: ExecSession,
+    /// What the script has printed so far, and its exit code once it has one.
+    so_far: Finished,
+    has_exited: bool,
+}
+
+impl StartedScript {
+    pub(crate) async fn start(
+        shell: &dyn ReplicaShell,
+        script: &str,
+        arguments: &[&str],
+    ) -> Result<Self, RuntimeError> {
+        let session = shell.start(command(script, arguments)).await?;
+        Ok(Self { session, so_far: Finished::default(), has_exited: false })
+    }
+
+    /// Waits for the first line of the script's output; `None` if the script exits before, or prints too much for a line.
+    pub(crate) async fn first_line(&mut self) -> Result<Option<String>, RuntimeError> {
+        while !self.has_exited && self.so_far.out.len() < MAX_OUTPUT_BYTES {
+            if let Some((line, _)) = self.so_far.out.split_once('\n') {
+                return Ok(Some(line.to_owned()));
+            }
+            let item = self.session.output.try_next().await?.ok_or_else(connection_lost)?;
+            self.has_exited = self.so_far.add(item);
+        }
+        Ok(None)
+    }
+
+    /// Gives the script its input, and waits for its end. The input is read only as long as the script runs.
+    pub(crate) async fn finish(self, mut input: ByteStream) -> Result<Finished, RuntimeError> {
+        let Self { session: ExecSession { input: stdin, mut output }, mut so_far, mut has_exited } = self;
+        if has_exited {
+            return Ok(so_far);
+        }
+        let mut input_error = None;
+        let write = async {
+            while let Some(piece) = input.next().await {
+                let bytes = match piece {
+                    Ok(bytes) => bytes,
+                    Err(error) => {
+                        input_error = Some(error);
+                        break;
+                    }
+                };
+                // A send fails when the script has ended; its exit code says why.
+                if stdin.send(ExecInput::Stdin(bytes)).await.is_err() {
                     break;
                 }
-            };
-            // A send fails when the script has ended; its exit code says why.
-            if stdin.send(ExecInput::Stdin(bytes)).await.is_err() {
-                break;
             }
+            drop(stdin.send(ExecInput::Eof).await);
+            // Only the end of the output ends the `select!` below.
+            std::future::pending().await
+        };
+        let read = async {
+            while !has_exited {
+                let item = output.try_next().await?.ok_or_else(connection_lost)?;
+                has_exited = so_far.add(item);
+            }
+            Ok::<(), RuntimeError>(())
+        };
+        tokio::select! {
+            read = read => read?,
+            () = write => {}
         }
-        drop(stdin.send(ExecInput::Eof).await);
-        // Only the end of the output ends the `select!` below.
-        std::future::pending().await
-    };
-    let read = async {
-        let mut has_exited = false;
-        while !has_exited {
-            let item = output.try_next().await?.ok_or_else(connection_lost)?;
-            has_exited = finished.add(item);
-        }
-        Ok::<(), RuntimeError>(())
-    };
-    tokio::select! {
-        read = read => read?,
-        () = write => {}
+        input_error.map_or(Ok(so_far), Err)
     }
-    input_error.map_or(Ok(finished), Err)
 }
 
 /// User and group of the replica's process, which may differ from the image's: it can start as root and switch. `None`

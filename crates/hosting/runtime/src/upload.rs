@@ -4,12 +4,18 @@
 //! Bytes are written at their positions, never appended. So a writer that is still running from an earlier attempt
 //! does no harm: it writes the same bytes.
 //!
-//! Two shell scripts do the work inside the replica: one finds out how far an upload has come, and one writes.
+//! Two shell scripts do the work inside the replica: one finds out how far an upload has come, and one writes. Where the
+//! provider can open the partial file itself, it writes the bytes in place of the script. On their way to the script
+//! they would pass two processes of the engine.
+
+mod on_host;
+
+use std::fs::File;
 
 use futures::StreamExt as _;
 use sha2::{Digest as _, Sha256};
 
-use crate::shell::{self, ReplicaShell};
+use crate::shell::{self, ReplicaShell, StartedScript};
 use crate::{ByteStream, RuntimeError};
 
 /// An upload continues at a multiple of this.
@@ -42,20 +48,26 @@ pwd -P
 /// `1<> "$part"` opens the partial file as the block's standard output, to which `dd` writes. It creates a missing file,
 /// and does not empty an existing one. The block first checks that the file has all bytes before `blocks`, so that no
 /// hole arises. If `dd` fails, as on a full disk, the partial file is removed.
+///
+/// Before it reads its input, the script prints the folder's real path on descriptor 3, which is its own standard output.
+/// From then on the provider may write the partial file. The input is empty in that case, and ends when that is done.
 const WRITE_SCRIPT: &str = r#"
 name=$2 part=$3 blocks=$4 size=$5 mode=$6 modified=$7 owner=$8
 cd "$1" 2> /dev/null || exit 44
 umask 077
 {
   [ "$(stat -c %s "$part")" -ge $((blocks * 1048576)) ] || exit 46
+  pwd -P >&3
   dd bs=1048576 seek="$blocks" conv=notrunc || { rm -f "$part"; exit 1; }
-} 1<> "$part" || exit
+} 3>&1 1<> "$part" || exit
 [ "$(stat -c %s "$part")" = "$size" ] || exit 46
 [ ! -d "./$name" ] || exit 45
 chown "$owner" "$part" 2> /dev/null
 touch -c -d "@$modified" "$part" 2> /dev/null
 chmod "$mode" "$part" && mv -f "$part" "./$name"
 "#;
+/// Removes the partial file `$2` from the folder `$1`.
+const DISCARD_SCRIPT: &str = r#"cd "$1" && rm -f "$2""#;
 
 /// A file that is uploaded.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -190,6 +202,23 @@ impl Upload {
         let mode = format!("{:o}", self.mode & 0o7777);
         let owner = format!("{}:{}", owner.uid, owner.gid);
         let arguments = [folder, name, &part, &blocks, &size, &mode, &modified, &owner];
-        self.check(&shell::run_with_input(shell, WRITE_SCRIPT, &arguments, bytes).await?)
+
+        let mut script = StartedScript::start(shell, WRITE_SCRIPT, &arguments).await?;
+        let file_on_host = match script.first_line().await? {
+            Some(real_folder) => shell.open_on_host(&format!("{real_folder}/{part}")).await,
+            None => None,
+        };
+        // Another upload may have replaced the file that the script has checked, and a shorter one would get a hole.
+        let has_earlier_bytes = |file: &File| file.metadata().is_ok_and(|metadata| metadata.len() >= offset);
+        let input = match file_on_host.filter(has_earlier_bytes) {
+            Some(file) => on_host::write_in_place_of_input(file, offset, bytes),
+            None => bytes,
+        };
+        let finished = script.finish(input).await;
+        if matches!(finished, Err(RuntimeError::NoSpace(_))) {
+            // The tenant has to hear of the full disk, also if the partial file stays.
+            drop(shell::run(shell, DISCARD_SCRIPT, &[folder, &part]).await);
+        }
+        self.check(&finished?)
     }
 }

@@ -19,3 +19,4 @@ mod registry;
 mod registry_limits;
 mod traffic;
 mod uploaded;
+mod uploads;
