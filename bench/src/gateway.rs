@@ -6,12 +6,14 @@ mod first_token;
 mod proxies;
 mod rates;
 pub(crate) mod request_path;
+mod standalone;
 
 use anyhow::Result;
 use iono_testkit::free_port;
 
 use self::proxies::{API_KEY, Proxies};
 use self::rates::{Contest, answering_location};
+pub(crate) use self::standalone::run_if_child;
 use crate::figure::Figure;
 use crate::nginx::Nginx;
 

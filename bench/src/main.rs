@@ -93,7 +93,7 @@ enum Part {
     FirstStart,
     /// The time from a manifest to its first answer, against Docker alone.
     LeaseStart,
-    /// Blocks of 200 ms from a direct order until it is accepted, and until its URL answers.
+    /// Blocks of 200 ms from a direct order until it is accepted and until its URL answers, and the same with bidding.
     DirectOrder,
     /// The router against nginx and HAProxy.
     Router,
@@ -215,7 +215,7 @@ impl Part {
 #[tokio::main]
 #[allow(clippy::print_stdout, clippy::print_stderr)] // the table is the result; progress goes to stderr
 async fn main() -> Result<ExitCode> {
-    if cluster::run_if_child().await? || tunnel::run_if_child().await? {
+    if cluster::run_if_child().await? || gateway::run_if_child().await? || tunnel::run_if_child().await? {
         return Ok(ExitCode::SUCCESS);
     }
     let args = Args::parse();
@@ -227,12 +227,13 @@ async fn main() -> Result<ExitCode> {
     let parts = if args.part.is_empty() { Part::value_variants().to_vec() } else { args.part };
     let out = args.out.clone().unwrap_or_else(|| root.join(results::FILE));
     let mut results = results::Results::load(&out)?;
+    let build = results::measured_build()?;
     let mut report = figure::Report::default();
     for part in parts {
         eprintln!("measuring: {}", part.name());
         let figures = Box::pin(part.measure(args.shrink)).await.with_context(|| part.name())?;
         // Results are saved after each part, in case a later part is interrupted.
-        results.record(&out, &part.name(), figures.clone())?;
+        results.record(&out, &part.name(), &build, figures.clone())?;
         if args.out.is_none() {
             page::update(&root)?;
         }

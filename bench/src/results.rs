@@ -1,8 +1,9 @@
-//! `bench/results.json`: the latest run of each part, with the machine that it ran on.
+//! `bench/results.json`: the latest run of each part, with the build that it measured and the machine that it ran on.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use serde::{Deserialize, Serialize};
@@ -20,6 +21,9 @@ pub(crate) struct Results {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Run {
+    /// As [`measured_build`] names it; `None` if it is not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) build: Option<String>,
     pub(crate) machine: Machine,
     pub(crate) figures: Vec<Figure>,
 }
@@ -40,6 +44,14 @@ impl Machine {
             memory_gib: kib.div_ceil(1 << 20),
         })
     }
+}
+
+/// The release and the commit of the programs that the benchmark starts, such as `0.5.0 (1a2b3c4d)`.
+pub(crate) fn measured_build() -> Result<String> {
+    let output = Command::new(iono_testkit::binary("iono")?).arg("--version").output()?;
+    let line = String::from_utf8(output.stdout)?;
+    let build = line.trim().strip_prefix("iono ");
+    Ok(build.with_context(|| format!("`iono --version` has printed `{line}`"))?.to_owned())
 }
 
 fn proc_field(file: &str, name: &str) -> Result<String> {
@@ -68,12 +80,19 @@ impl Results {
     }
 
     /// Replaces the run of one part by figures of this machine, and writes the file.
-    pub(crate) fn record(&mut self, path: &Path, part: &str, figures: Vec<Figure>) -> Result<()> {
+    pub(crate) fn record(
+        &mut self,
+        path: &Path,
+        part: &str,
+        build: &str,
+        figures: Vec<Figure>,
+    ) -> Result<()> {
         for Figure { name, value, runs, .. } in &figures {
             // JSON would have `null`, which cannot be read again.
             ensure!(runs.iter().chain([value]).all(|value| value.is_finite()), "{name} is not a number");
         }
-        self.parts.insert(part.to_owned(), Run { machine: Machine::detect()?, figures });
+        let run = Run { build: Some(build.to_owned()), machine: Machine::detect()?, figures };
+        self.parts.insert(part.to_owned(), run);
         let text = serde_json::to_string_pretty(self)? + "\n";
         fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
     }
@@ -88,7 +107,9 @@ mod tests {
     fn a_part_replaces_only_its_own_figures() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("results.json");
-        let record = |part, figure| Results::load(&path).unwrap().record(&path, part, vec![figure]);
+        let record = |part, figure| {
+            Results::load(&path).unwrap().record(&path, part, "0.5.0 (1a2b3c4d)", vec![figure])
+        };
         record("router", Figure::new("slow", "", 1.25, "times").at_most(1.2).runs(&[1.25])).unwrap();
         record("gas", Figure::new("old", "", 1.0, "gas")).unwrap();
         record("gas", Figure::new("new", "", 2.0, "gas")).unwrap();
@@ -100,5 +121,6 @@ mod tests {
         };
         assert_eq!((slow.bound, &slow.runs[..]), (Some(Bound::AtMost(1.2)), &[1.25][..]));
         assert_eq!((&*new.name, new.bound), ("new", None));
+        assert_eq!(parts["gas"].build.as_deref(), Some("0.5.0 (1a2b3c4d)"));
     }
 }

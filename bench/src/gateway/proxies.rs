@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use iono_gateway::KeyHash;
 use iono_testkit::{eventually, free_port};
 use reqwest::{Certificate, Client};
 use tokio::process::{Child, Command};
 
 use super::rates::Way;
+use super::standalone::Standalone;
 
 pub(super) const API_KEY: &str = "iono-0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 pub(super) const DOMAIN: &str = "gateway.example";
@@ -86,13 +86,10 @@ impl Proxy {
 }
 
 fn start_gateway(chain_and_key: &Path, server: &str) -> Result<Proxy> {
-    let program = std::env::var_os("IONO_GATEWAY").context(
-        "IONO_GATEWAY has to name the gateway's example `standalone`; `tools/bench gateway` builds it",
-    )?;
     let listen = format!("127.0.0.1:{}", free_port()?);
-    let mut command = Command::new(program);
-    command.args([&listen, DOMAIN]).args([chain_and_key, chain_and_key]);
-    command.args([&KeyHash::of(API_KEY).to_string(), server]);
+    let gateway =
+        Standalone { listen: listen.parse()?, chain_and_key: chain_and_key.into(), server: server.parse()? };
+    let mut command = gateway.command()?;
     Proxy::spawn(&mut command, &listen)
 }
 

@@ -6,7 +6,7 @@
 //! | `{{bound backfill_ratio}}` | its bound |
 //! | `{{interval storage_large_put_ratio}}` | its confidence interval |
 //! | `{{comparisons}}` | the table of comparisons with other programs |
-//! | `{{machines}}` | the hardware on which the results were measured |
+//! | `{{origins}}` | a table of the builds that were measured, and on which machines |
 //! | `{{missed}}` | the figures that miss their bounds |
 
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ fn expand(placeholder: &str, results: &Results, comparisons: &[Comparison]) -> R
     }
     Ok(match placeholder {
         "comparisons" => comparison_table(comparisons),
-        "machines" => machines(results),
+        "origins" => origins(results),
         "missed" => missed_bounds(results),
         name => format_number(results.figure(name)?.value),
     })
@@ -55,20 +55,20 @@ fn comparison_table(comparisons: &[Comparison]) -> String {
     lines.join("\n")
 }
 
-/// Names each machine once. If there are several, each is followed by the parts that ran on it.
-fn machines(results: &Results) -> String {
-    let mut parts_by_machine: BTreeMap<String, Vec<String>> = BTreeMap::new();
+/// Has a row for each pair of a build and a machine, with its parts.
+fn origins(results: &Results) -> String {
+    let mut parts_by_origin: BTreeMap<(&str, String), Vec<String>> = BTreeMap::new();
     for (part, run) in &results.parts {
+        let build = run.build.as_deref().unwrap_or("not recorded");
         let Machine { processor, cores, memory_gib } = &run.machine;
         let machine = format!("{processor}, {cores} cores, {memory_gib} GiB");
-        parts_by_machine.entry(machine).or_default().push(format!("`{part}`"));
+        parts_by_origin.entry((build, machine)).or_default().push(format!("`{part}`"));
     }
-    let are_several = parts_by_machine.len() > 1;
-    let mut descriptions = Vec::new();
-    for (machine, parts) in parts_by_machine {
-        descriptions.push(if are_several { format!("{machine} ({})", parts.join(", ")) } else { machine });
+    let mut lines = vec!["| build | machine | parts |".to_owned(), "|---|---|---|".to_owned()];
+    for ((build, machine), parts) in parts_by_origin {
+        lines.push(format!("| {build} | {machine} | {} |", parts.join(", ")));
     }
-    descriptions.join("; ")
+    lines.join("\n")
 }
 
 fn missed_bounds(results: &Results) -> String {

@@ -8,7 +8,7 @@ use crate::results::{Machine, Run};
 
 fn run_on(processor: &str, figures: Vec<Figure>) -> Run {
     let machine = Machine { processor: processor.to_owned(), cores: 2, memory_gib: 4 };
-    Run { machine, figures }
+    Run { build: Some("1.0".to_owned()), machine, figures }
 }
 
 fn sample_results() -> Results {
@@ -47,7 +47,6 @@ fn placeholders_are_filled() {
     let cases = [
         ("no placeholder", "no placeholder"),
         ("{{own}} MB/s ({{bound own}})", "1,200 MB/s (≥ 1,000)"),
-        ("{{machines}}", "Z80, 2 cores, 4 GiB"),
         ("{{missed}}", "These figures miss their bounds:\n\n- `ratio` is 4 times, and should be ≤ 2."),
     ];
     for (text, expected) in cases {
@@ -68,11 +67,18 @@ fn a_wrong_placeholder_is_refused() {
 }
 
 #[test]
-fn several_machines_are_named_with_their_parts() {
+fn each_build_and_machine_is_named_with_its_parts() {
     let mut results = sample_results();
     results.parts.insert("second".to_owned(), run_on("6502", Vec::new()));
-    let page = template::fill("{{machines}}", &results, &[]).unwrap();
-    assert_eq!(page, "6502, 2 cores, 4 GiB (`second`); Z80, 2 cores, 4 GiB (`first`)");
+    results.parts.insert("third".to_owned(), run_on("Z80", Vec::new()));
+    results.parts.insert("fourth".to_owned(), Run { build: None, ..run_on("Z80", Vec::new()) });
+    let page = template::fill("{{origins}}", &results, &[]).unwrap();
+    let expected = [
+        "| 1.0 | 6502, 2 cores, 4 GiB | `second` |",
+        "| 1.0 | Z80, 2 cores, 4 GiB | `first`, `third` |",
+        "| not recorded | Z80, 2 cores, 4 GiB | `fourth` |",
+    ];
+    assert_eq!(Vec::from_iter(page.lines().skip(2)), expected);
 }
 
 #[test]
