@@ -137,8 +137,10 @@ enum Part {
     Economy,
     /// Requests, CPU time and memory of a lease on a cluster, with 50 and with 200 leases.
     Cluster,
-    /// Throughput and latency of the tunnel against rathole, on simulated networks.
+    /// Throughput of one stream and latency of the tunnel against rathole, on simulated networks.
     Tunnel,
+    /// The same with a hundred streams at once.
+    TunnelStreams,
     /// Time until the tunnel and rathole reconnect after a restart, a new address and a pulled cable.
     TunnelOutages,
     /// Memory and CPU time of idle light nodes, with the tunnel and with rathole.
@@ -198,7 +200,8 @@ impl Part {
             Self::ConnectionRecord => connection_record::measure().await,
             Self::Economy => economy::measure().await,
             Self::Cluster => cluster::measure().await,
-            Self::Tunnel => tunnel::lines().await,
+            Self::Tunnel => tunnel::one_stream().await,
+            Self::TunnelStreams => tunnel::many_streams().await,
             Self::TunnelOutages => tunnel::outages().await,
             Self::TunnelIdle => tunnel::idle().await,
             Self::Storage => storage::loopback::measure(shrink).await,

@@ -46,17 +46,14 @@ const VISITORS: usize = 16;
 /// The simulated lines: round-trip time in milliseconds, and packet loss.
 const LINES: [(u64, f64); 6] = [(0, 0.0), (0, 0.01), (60, 0.0), (60, 0.01), (150, 0.0), (150, 0.01)];
 
-/// Measures throughput and requests on every line.
-pub(crate) async fn lines() -> Result<Vec<Figure>> {
-    let dir = tempfile::tempdir()?;
-    let mut rows = Vec::new();
-    let mut relay = Duration::ZERO;
-    for (millis, loss) in LINES {
-        let lab = Lab::new(Link { round_trip: Duration::from_millis(millis), loss, seed: millis + 1 })?;
-        let dir = dir.path().join(format!("{millis}-{loss}"));
-        rows.extend(measure_line(&lab, &dir, millis, loss).await?);
-        relay += lab.relay_time()?;
-    }
+/// Measures the throughput of one stream, and requests, on every line.
+pub(crate) async fn one_stream() -> Result<Vec<Figure>> {
+    let (rows, relay) = on_each_line(async |line| {
+        let mut rows = line.transfers(1).await?.speeds;
+        rows.extend(measure_requests(&line.sides, line.millis, line.loss_percent).await?);
+        Ok(rows)
+    })
+    .await?;
     let best = rows.iter().map(|row| row.interval().0).fold(0.0, f64::max);
     let mut figures = figures(&rows);
     let what = "the tunnel's best row against rathole, lower end";
@@ -64,6 +61,33 @@ pub(crate) async fn lines() -> Result<Vec<Figure>> {
     let what = "time that the laboratory's relay took";
     figures.push(Figure::new("tunnel_lab_relay_seconds", what, relay.as_secs_f64(), "s"));
     Ok(figures)
+}
+
+/// Measures the throughput of many streams, and the time until all of them are served, on every line.
+pub(crate) async fn many_streams() -> Result<Vec<Figure>> {
+    let (rows, _) = on_each_line(async |line| {
+        let Transfers { mut speeds, arrivals } = line.transfers(MANY_STREAMS).await?;
+        speeds.push(arrivals.print_progress());
+        Ok(speeds)
+    })
+    .await?;
+    Ok(figures(&rows))
+}
+
+/// Returns the rows of all lines, and the time that the laboratory's relay took.
+async fn on_each_line(measure: impl AsyncFn(&Line) -> Result<Vec<Row>>) -> Result<(Vec<Row>, Duration)> {
+    let dir = tempfile::tempdir()?;
+    let mut rows = Vec::new();
+    let mut relay = Duration::ZERO;
+    for (millis, loss) in LINES {
+        let lab = Lab::new(Link { round_trip: Duration::from_millis(millis), loss, seed: millis + 1 })?;
+        let dir = dir.path().join(format!("{millis}-{loss}"));
+        let line = Line::start(&lab, &dir, millis, loss).await?;
+        rows.extend(measure(&line).await?);
+        drop(line);
+        relay += lab.relay_time()?;
+    }
+    Ok((rows, relay))
 }
 
 /// Measures how long visitors cannot reach the service after faults.
@@ -132,20 +156,41 @@ impl Side {
     }
 }
 
-/// All measurements on one line.
-async fn measure_line(lab: &Lab, dir: &Path, millis: u64, loss: f64) -> Result<Vec<Row>> {
-    let sides = [Side::start(TUNNELS[0], lab, dir).await?, Side::start(TUNNELS[1], lab, dir).await?];
-    let (percent, round_trip) = (loss * 100.0, Duration::from_millis(millis));
-    for side in &sides {
-        for direction in [Direction::Down, Direction::Up] {
-            side.transfer(direction, 1, round_trip, WARM_UP).await?;
+/// Both tunnels on one simulated line.
+struct Line {
+    sides: [Side; 2],
+    /// The round-trip time.
+    millis: u64,
+    loss_percent: f64,
+}
+
+/// The result of transfers with one number of streams.
+struct Transfers {
+    /// A row for each direction.
+    speeds: Vec<Row>,
+    /// The time until all streams have reached the service.
+    arrivals: Row,
+}
+
+impl Line {
+    /// Starts both tunnels, and warms them up.
+    async fn start(lab: &Lab, dir: &Path, millis: u64, loss: f64) -> Result<Self> {
+        let sides = [Side::start(TUNNELS[0], lab, dir).await?, Side::start(TUNNELS[1], lab, dir).await?];
+        for side in &sides {
+            for direction in [Direction::Down, Direction::Up] {
+                side.transfer(direction, 1, Duration::from_millis(millis), WARM_UP).await?;
+            }
         }
+        Ok(Self { sides, millis, loss_percent: loss * 100.0 })
     }
-    let length = TRANSFER_TIME + round_trip * TRANSFER_ROUND_TRIPS;
-    let mut rows = Vec::new();
-    let what = format!("until {MANY_STREAMS} visitors are served, {millis} ms, {percent}% loss");
-    let mut arrivals = Row::new(format!("arrivals_{millis}ms_{percent}pct"), what, "s", Better::Lower);
-    for streams in [1, MANY_STREAMS] {
+
+    async fn transfers(&self, streams: usize) -> Result<Transfers> {
+        let Self { sides, millis, loss_percent: percent } = self;
+        let round_trip = Duration::from_millis(*millis);
+        let length = TRANSFER_TIME + round_trip * TRANSFER_ROUND_TRIPS;
+        let mut speeds = Vec::new();
+        let what = format!("until {streams} visitors are served, {millis} ms, {percent}% loss");
+        let mut arrivals = Row::new(format!("arrivals_{millis}ms_{percent}pct"), what, "s", Better::Lower);
         for direction in [Direction::Down, Direction::Up] {
             let word = if direction == Direction::Down { "down" } else { "up" };
             let name = format!("{word}_{streams}_streams_{millis}ms_{percent}pct");
@@ -158,17 +203,13 @@ async fn measure_line(lab: &Lab, dir: &Path, millis: u64, loss: f64) -> Result<V
                     let [arrival, megabits] =
                         sides[side].transfer(direction, streams, round_trip, length).await?;
                     row.push(side, megabits);
-                    if streams == MANY_STREAMS {
-                        arrivals.push(side, arrival);
-                    }
+                    arrivals.push(side, arrival);
                 }
             }
-            rows.push(row.print_progress());
+            speeds.push(row.print_progress());
         }
+        Ok(Transfers { speeds, arrivals })
     }
-    rows.push(arrivals.print_progress());
-    rows.extend(measure_requests(&sides, millis, percent).await?);
-    Ok(rows)
 }
 
 /// Rate and latency of requests, each over a new connection.
