@@ -11,12 +11,14 @@ mod standalone;
 use anyhow::Result;
 use iono_testkit::free_port;
 
-use self::proxies::{API_KEY, Proxies};
+use self::proxies::Proxies;
 use self::rates::{Contest, answering_location};
 pub(crate) use self::standalone::run_if_child;
 use crate::figure::Figure;
 use crate::nginx::Nginx;
 
+const API_KEY: &str = "iono-0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+const DOMAIN: &str = "gateway.example";
 const MIN_RATIO: f64 = 0.9;
 
 pub(crate) async fn measure() -> Result<Vec<Figure>> {

@@ -13,7 +13,8 @@ use futures::{StreamExt as _, stream};
 use reqwest::Client;
 use tokio::net::TcpListener;
 
-use super::proxies::{API_KEY, Proxies};
+use super::API_KEY;
+use super::proxies::Proxies;
 use crate::figure::Figure;
 use crate::stats::{median, seconds};
 

@@ -11,9 +11,8 @@ use tokio::process::{Child, Command};
 
 use super::rates::Way;
 use super::standalone::Standalone;
+use super::{API_KEY, DOMAIN};
 
-pub(super) const API_KEY: &str = "iono-0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
-pub(super) const DOMAIN: &str = "gateway.example";
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A proxy in a process of its own, which ends when this is dropped.

@@ -11,7 +11,8 @@ use iono_e2e::services::{ServiceNetwork, TestService};
 use iono_e2e::workload::local;
 use iono_testkit::{docker, free_port};
 
-use super::proxies::{Credentials, DOMAIN, start_haproxy};
+use super::DOMAIN;
+use super::proxies::{Credentials, start_haproxy};
 use super::rates::{Contest, Way, answering_location};
 use crate::figure::Figure;
 use crate::nginx::Nginx;

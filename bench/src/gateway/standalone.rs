@@ -11,7 +11,7 @@ use metrics_exporter_prometheus::PrometheusBuilder;
 use serde::{Deserialize, Serialize};
 use tokio::process::Command;
 
-use super::proxies::{API_KEY, DOMAIN};
+use super::{API_KEY, DOMAIN};
 
 /// Has the [`Standalone`] of a child, as JSON.
 const ROLE_VARIABLE: &str = "IONO_BENCH_GATEWAY";
