@@ -5,6 +5,7 @@
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _};
 use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Component, Path, PathBuf};
 
 use bollard::models::MountPoint;
@@ -87,7 +88,7 @@ fn tar_stream(file: File, header: Bytes, size: u64) -> ByteStream {
 
 /// Opens a regular file inside a volume. Follows no link and opens no device or pipe, whatever the tenant renames
 /// meanwhile. `openat2` would do this in one call, but systemd's `RestrictSUIDSGID=` blocks it.
-fn open_beneath(volume: &Path, relative: &Path, options: &OpenOptions) -> Option<File> {
+fn open_beneath(volume: &Path, relative: &Path, options: &mut OpenOptions) -> Option<File> {
     let flags = OFlag::O_PATH | OFlag::O_CLOEXEC;
     let step = |folder: OwnedFd, part| match part {
         Component::Normal(name) => openat(folder, name, flags | OFlag::O_NOFOLLOW, Mode::empty()).ok(),
@@ -98,6 +99,8 @@ fn open_beneath(volume: &Path, relative: &Path, options: &OpenOptions) -> Option
     if !found.metadata().ok()?.is_file() {
         return None;
     }
+    // Without this flag, a process that holds a lock of the kind `F_SETLEASE` would make the thread wait for 45 seconds.
+    options.custom_flags(OFlag::O_NONBLOCK.bits());
     // A descriptor with `O_PATH` can be neither read nor written. Its entry in `/proc` opens the very same file.
     options.open(format!("/proc/self/fd/{}", found.as_raw_fd())).ok()
 }
@@ -125,6 +128,7 @@ fn read_piece(file: &File, count: u64) -> io::Result<Bytes> {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use std::os::unix::fs::{FileExt as _, symlink};
+    use std::process::{Command, Stdio};
 
     use super::*;
 
@@ -196,6 +200,28 @@ mod tests {
         assert_eq!(std::fs::read_to_string(dir.path().join("file")).unwrap(), "new text");
         assert!(open_to_write(&mounts, "/data/sealed/file").await.is_none());
         assert!(open_to_write(&mounts, "/data/ram/file").await.is_none());
+    }
+
+    #[tokio::test]
+    async fn a_file_whose_opening_the_container_delays_is_left_to_the_engine() {
+        const HOLD_FILE: &str = "
+import fcntl, signal, sys
+signal.signal(signal.SIGIO, signal.SIG_IGN)
+file = open(sys.argv[1], 'w')
+fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+print(flush=True)
+sys.stdin.read()";
+        let dir = tempfile::tempdir().unwrap();
+        let mounts = [mount(dir.path(), "/data")];
+        let mut python = Command::new("python3");
+        python.args(["-c", HOLD_FILE]).arg(dir.path().join("file"));
+        let mut holder = python.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        holder.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+
+        assert!(archive(&mounts, "/data/file").await.is_none());
+        assert!(open_to_write(&mounts, "/data/file").await.is_none());
+        holder.wait().unwrap();
+        assert!(archive(&mounts, "/data/file").await.is_some());
     }
 
     #[tokio::test]
