@@ -1,8 +1,8 @@
 //! Uploads of large files that continue after an interruption. A file is written beside its destination under a name
 //! that stands for its content, and renamed when it is complete.
 //!
-//! Bytes are written at their positions, never appended. So a writer that is still running from an earlier attempt
-//! does no harm: it writes the same bytes.
+//! Bytes are written at their positions, never appended, so an earlier attempt cannot spoil the partial file. It could
+//! still write into the renamed file, so the caller has to end it before the next begins.
 //!
 //! Two shell scripts do the work inside the replica: one finds out how far an upload has come, and one writes. Where the
 //! provider can open the partial file itself, it writes the bytes in place of the script. On their way to the script

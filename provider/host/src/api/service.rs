@@ -9,6 +9,7 @@ mod blobs;
 mod files;
 mod network;
 mod quotes;
+mod upload_attempts;
 mod volumes;
 
 use std::sync::Arc;
@@ -27,6 +28,7 @@ use iono_time::Timestamp;
 use tokio::sync::Semaphore;
 use tracing::instrument;
 
+use self::upload_attempts::UploadAttempts;
 use super::stream::{self, api_error};
 use super::{public_info, stats, status};
 use crate::earnings::{self, PublishedEarnings};
@@ -53,6 +55,7 @@ pub struct LeaseApiService {
     quote_permits: Semaphore,
     measurements: stats::Measurements,
     earnings: PublishedEarnings,
+    upload_attempts: UploadAttempts,
 }
 
 impl LeaseApiService {
@@ -65,6 +68,7 @@ impl LeaseApiService {
             quote_permits: Semaphore::new(MAX_CONCURRENT_QUOTES),
             measurements: stats::Measurements::default(),
             earnings: PublishedEarnings::default(),
+            upload_attempts: UploadAttempts::default(),
         }
     }
 

@@ -17,6 +17,7 @@ use iono_runtime::{ReplicaShell, RuntimeError, VolumeKind, Workload, archive};
 use iono_time::Timestamp;
 
 use super::LeaseApiService;
+use super::upload_attempts::Destination;
 use crate::api::stream::{self, api_error};
 use crate::lease::ending;
 use crate::market::reader::ReadError;
@@ -57,8 +58,16 @@ impl LeaseApiService {
         bytes: ByteStream,
     ) -> Result<(), ApiError> {
         let offset = file.offset;
+        let destination = Destination {
+            lease,
+            service: file.service.clone(),
+            replica: file.replica.unwrap_or(0),
+            path: file.path.clone(),
+        };
         let (upload, shell) = self.open_upload(lease, file).await?;
-        upload.write(&*shell, offset, stream::incoming(bytes)).await.map_err(|error| api_error(&error))
+        let attempt = self.upload_attempts.begin(destination).await;
+        let bytes = attempt.until_superseded(stream::incoming(bytes));
+        upload.write(&*shell, offset, bytes).await.map_err(|error| api_error(&error))
     }
 
     /// Reads a path of a running lease as an archive. A client that continues a download says in `request.known` how
