@@ -59,11 +59,15 @@ async fn gas_is_kept_back_bounded_and_sponsored_up_to_a_cap() {
     let account = address_of(&tenant).await;
 
     // Escrow never pays gas, so a key that deposited everything could not withdraw again.
-    let (code, message) = tenant.expect_failure(&["deposit", "100"]).await.unwrap();
-    assert_eq!(code, ErrorKind::Funds as i32, "{message}");
-    assert_eq!(dollars_of(&network, account).await, U256::from(100 * DOLLAR));
-    let most = message.split("at most ").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
-    tenant.json(&["deposit", most]).await.unwrap();
+    let deposit_the_most = async {
+        let (code, message) = tenant.expect_failure(&["deposit", "100"]).await.unwrap();
+        assert_eq!(code, ErrorKind::Funds as i32, "{message}");
+        assert_eq!(dollars_of(&network, account).await, U256::from(100 * DOLLAR));
+        let most = message.split("at most ").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
+        tenant.json(&["deposit", most]).await.unwrap();
+    };
+    // The most depends on the last block's base fee, so no block may come between the two commands.
+    network.anvil.with_instant_blocks(deposit_the_most).await.unwrap();
     tenant.json(&["withdraw", "all"]).await.unwrap();
 
     // A key that cannot advance its gas signs nothing.
