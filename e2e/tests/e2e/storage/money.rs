@@ -80,8 +80,12 @@ async fn undo_since_first(storage: &StorageNetwork, event: B256, check: impl Asy
     // A block that is still under way would make the re-org too short. Anvil mines one at a time, so this one is the last.
     anvil.mine(1).await.unwrap();
     let filter = Filter::new().address(book_address(storage)).event_signature(event).from_block(0);
-    let first = anvil.provider().get_logs(&filter).await.unwrap()[0].block_number.unwrap();
-    anvil.reorg(anvil.provider().get_block_number().await.unwrap() + 1 - first).await.unwrap();
+    let first_block = async || anvil.provider().get_logs(&filter).await.unwrap().first()?.block_number;
+    assert!(first_block().await.is_some(), "there is nothing to undo");
+    // A deep re-org ends with a block that restores the base fee. A daemon may have sent its transaction again by then.
+    while let Some(first) = first_block().await {
+        anvil.reorg(anvil.head().await.unwrap() + 1 - first).await.unwrap();
+    }
     check().await;
     anvil.mine_every(1).await.unwrap();
 }
