@@ -6,7 +6,7 @@
 //! | write a configuration with detected values, unless the owner has one | [`Setup::take_draft`], [`Setup::write_configuration`] |
 //! | make the daemon's keys | [`Setup::hot_key`], [`Setup::bls_key`] |
 //! | say what has to be funded, or send the hot key its gas money | [`Setup::fund`] |
-//! | register and stake | [`Setup::client`], and [`operator`] for the daemons that have a BLS key |
+//! | register and stake | [`Setup::transactor`], and [`operator`] for the daemons that have a BLS key |
 //! | print the result | [`Setup::report`] |
 //!
 //! A setup keeps no record of its progress. Each run reads the files and the chain and does what is missing, so it can

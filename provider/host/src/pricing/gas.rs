@@ -1,7 +1,7 @@
 //! The gas of a lease as a part of its price. A lease has only a rate, so the gas is spread over the ordered time.
 //!
 //! [`GasCharge`] remembers how much of a rate is gas, so that updates neither drop it nor ask for it again. A tenant can
-//! close a lease before it has paid its gas; [`check_unpaid`] limits what one escrow account may cost in that way.
+//! close a lease before it has paid its gas; `check_unpaid` limits what one escrow account may cost in that way.
 //!
 //! For example, $0.08 of gas on an order for two hours adds $0.04 an hour. These *instalments* have paid the gas when the
 //! lease is two hours old. A `Rate` counts 1e-18 tokens a second, and `Dollars` count 1e-18 dollars. A gateway is the

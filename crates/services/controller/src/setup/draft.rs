@@ -148,7 +148,7 @@ impl Draft {
         Ok(())
     }
 
-    /// Gives a failed version another try and ends the controller's pauses, where [`is_another_attempt`] says so. Returns
+    /// Gives a failed version another try and ends the controller's pauses, where `is_another_attempt` says so. Returns
     /// whether the description has changed otherwise.
     pub fn count_attempt(&mut self, previous: Option<&Description>, status: Option<&Status>) -> bool {
         let is_changed = previous != Some(&self.description);

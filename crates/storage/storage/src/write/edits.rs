@@ -5,7 +5,7 @@ use iono_vault::ObjectName;
 use super::Write;
 use crate::versions::{Action, Edit, Expected, VersionId};
 
-/// These are made after the write's other changes, and each has an [`Effect`].
+/// These are made after the write's other changes, and each has an [`Effect`](crate::Effect).
 impl Write {
     /// Removes a version or a marker for good. If that was the latest, the one before it takes its place. Without an
     /// id it removes the current object, which a bucket with versions keeps behind a marker.
