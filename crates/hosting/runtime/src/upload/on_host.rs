@@ -1,7 +1,9 @@
 //! Writes the bytes of an upload into its partial file from outside the replica.
 //!
-//! No byte waits for later ones, and no thread waits for the network. A tenant that sends slowly could otherwise hold
-//! all the threads that the provider has for its disks.
+//! No byte waits for later ones, so an attempt whose connection has died has nothing left to write when the next begins.
+//!
+//! No thread waits for the network. Tenants that send slowly could otherwise hold all the threads that the provider has
+//! for its disks.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Seek as _, SeekFrom, Write as _};
