@@ -3,10 +3,15 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use iono_client::PrivateKeySigner;
+use iono_jobs::{JobEvent, JobSpec, JobStore, Observer, RunMode, RunOptions, Stream};
 use iono_testkit::eventually;
+use tokio::sync::oneshot;
 
 use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{self, Person, quick_market, repository};
+use crate::reverted_orders::overtaken;
+use crate::shared_client::builder;
 
 /// The saved job has an open lease, about which a chain would be asked.
 fn assert_shows_a_saved_job(person: &Person) {
@@ -53,6 +58,45 @@ async fn a_job_whose_lease_is_closed_during_its_start_orders_no_other() {
     assert!(closed.is_ok() && run.code == 130, "{}", run.stderr);
     assert!(run.stderr.contains("so the job stops"), "{}", run.stderr);
     ann.fails(7, &["status", "2"]);
+}
+
+struct Unobserved;
+
+impl Observer for Unobserved {
+    fn event(&self, _event: JobEvent) {}
+
+    fn output(&self, _rank: u32, _stream: Stream, _bytes: &[u8]) {}
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_that_is_stopped_while_it_sends_an_order_ends_that_order() {
+    let devnet = quick_market().await;
+    let behaviour = Behaviour { confirms: false, features: &["manifest-2"], ..Behaviour::default() };
+    let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
+    let key = PrivateKeySigner::random();
+    builder(&devnet).signer(key.clone()).connect().await.unwrap().faucet("1000", None).await.unwrap();
+
+    // The stop comes when the order has its record, and its transaction has not left yet.
+    let (ask_to_stop, is_asked_to_stop) = oneshot::channel();
+    let before_sending = Box::pin(async move {
+        ask_to_stop.send(()).unwrap();
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    });
+    let client = overtaken(&devnet, &devnet.anvil.url(), key, before_sending).await;
+
+    let image = format!("{}:index", crate::platforms::start_registry().await);
+    let mut spec = JobSpec::new(image, vec!["true".to_owned()], None);
+    spec.terms.max_rate = Some("1".to_owned());
+    let folder = tempfile::tempdir().unwrap();
+    let job = JobStore::new(folder.path()).create(&client, spec).await.unwrap();
+    let observer = Box::new(Unobserved);
+    let options = RunOptions { mode: RunMode::Finish, observer, terminal: None, budget: None, buckets: None };
+    job.run(&client, options, async { is_asked_to_stop.await.unwrap() }).await.unwrap();
+
+    assert!(client.unfinished().await.unwrap().is_empty());
+    let wallets = client.wallets().await.unwrap();
+    let balance = &wallets[0].balances[0];
+    assert!(balance.reserved.units.is_zero() && balance.locked.units.is_zero(), "{balance:?}");
 }
 
 mod smoke {

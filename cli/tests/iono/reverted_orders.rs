@@ -75,7 +75,7 @@ impl Account for Overtaken {
 }
 
 /// A client at `url` whose first transaction is sent after `first` has run.
-async fn overtaken(
+pub(crate) async fn overtaken(
     devnet: &Devnet,
     url: &str,
     key: PrivateKeySigner,

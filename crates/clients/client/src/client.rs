@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use iono_error::{ErrorKind, Result};
 use iono_transactor::{AccountEvent, Transactor};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, RwLock};
 
 use crate::docker::RecentExports;
 use crate::event::Event;
@@ -34,6 +34,8 @@ pub struct Client {
     images: Arc<InspectedImages>,
     /// The tenant's own images that were last unpacked for uploads.
     exports: Arc<Mutex<RecentExports>>,
+    /// Held for reading while an order is sent, and for writing by [`Client::pause_orders`].
+    pub(crate) placing: Arc<RwLock<()>>,
     /// The spending keys that were read, by their escrow account.
     pub(crate) known_keys: Arc<KnownKeys>,
     /// See [`Client::with_image_folder`].
@@ -69,6 +71,7 @@ impl Client {
             on_event,
             images: Arc::default(),
             exports: Arc::default(),
+            placing: Arc::default(),
             known_keys: Arc::default(),
             image_folder: None,
             attested_only: false,

@@ -31,6 +31,8 @@ use crate::{ended_elsewhere, inputs, payment, rental, task_log};
 
 /// How long aborted steps may take to end. One may be blocked by a reader of the command's output.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the end of a job waits for an order that is being sent. After that its step is aborted all the same.
+const SENDING_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A step that has ended.
 enum Step {
@@ -163,6 +165,8 @@ impl Scheduler {
     /// Aborts all steps. Returns the rentals that have to stay open, among them those whose tasks go on.
     pub(crate) async fn end(mut self) -> Vec<usize> {
         self.payments.shutdown().await;
+        // An order that is cut off while it is sent could not be closed, since it might still reach a block.
+        let _pause = tokio::time::timeout(SENDING_TIMEOUT, self.context.client.pause_orders()).await;
         drop(tokio::time::timeout(STOP_TIMEOUT, self.steps.shutdown()).await);
         self.kept.extend(self.fleet.busy_rentals());
         self.kept

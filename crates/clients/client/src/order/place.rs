@@ -188,6 +188,8 @@ impl Client {
             None => Payer::Account { wallet: self.wallet(options.wallet) },
         };
         let _funds = self.lock_funds().await;
+        // This comes after the wait for the funds, so that a pause does not wait for the orders that are queued there.
+        let _placing = self.placing.read().await;
         let mut order = PendingOrder::new(self, record, options.timeout);
         order.images = images;
         order.booking = booking;
