@@ -1,18 +1,46 @@
 //! The signals that end a command early.
 
-use tokio::signal::unix::{SignalKind, signal};
+use std::io;
+
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// Exit status of an interrupted process, as in shells.
 pub(crate) const INTERRUPTED_STATUS: u8 = 130;
 
-/// Returns when the process receives SIGINT or SIGTERM.
-pub(crate) async fn wait_for_signal() {
-    let wait = async |kind| match signal(kind) {
-        Ok(mut signal) => _ = signal.recv().await,
+/// Waits for SIGINT or SIGTERM. A signal counts from this call on, even if the future is first polled much later.
+pub(crate) fn wait_for_signal() -> impl Future<Output = ()> {
+    let sigint = signal(SignalKind::interrupt());
+    let sigterm = signal(SignalKind::terminate());
+    async {
+        tokio::select! {
+            () = receive(sigint) => {}
+            () = receive(sigterm) => {}
+        }
+    }
+}
+
+/// Never returns if the process cannot listen for the signal.
+async fn receive(listener: io::Result<Signal>) {
+    match listener {
+        Ok(mut listener) => _ = listener.recv().await,
         Err(_) => std::future::pending().await,
-    };
-    tokio::select! {
-        () = wait(SignalKind::interrupt()) => {}
-        () = wait(SignalKind::terminate()) => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use nix::sys::signal::{SIGINT, raise};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_signal_before_the_first_poll_is_not_lost() {
+        let polled_late = wait_for_signal();
+        let polled_early = wait_for_signal();
+        raise(SIGINT).unwrap();
+        polled_early.await;
+        tokio::time::timeout(Duration::from_secs(60), polled_late).await.unwrap();
     }
 }

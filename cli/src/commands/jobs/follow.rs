@@ -50,7 +50,9 @@ pub(super) async fn follow(
     let output = &context.output;
 
     let interruption = OnceLock::new();
-    let stop_request = wait_for_stop_request(output, mode, &interruption);
+    // The job reads the chain before it first looks at the request, and a signal in that time must not be lost.
+    let first_signal = wait_for_signal();
+    let stop_request = wait_for_stop_request(first_signal, output, mode, &interruption);
     let outcome = tokio::select! {
         // The shutdown is polled first, or `stop_request` would take the same SIGTERM as a request to stop the job.
         biased;
@@ -77,9 +79,14 @@ pub(super) async fn follow(
 }
 
 /// Returns at the first signal, or when the reader of stdout has gone, and records which in `interruption`.
-async fn wait_for_stop_request(output: &Output, mode: RunMode, interruption: &OnceLock<Interruption>) {
+async fn wait_for_stop_request(
+    first_signal: impl Future<Output = ()>,
+    output: &Output,
+    mode: RunMode,
+    interruption: &OnceLock<Interruption>,
+) {
     let cause = tokio::select! {
-        () = wait_for_signal() => Interruption::Signal,
+        () = first_signal => Interruption::Signal,
         // A fetch never stops a command, and its outputs are wanted whoever reads the log.
         () = STDOUT_CLOSED.notified(), if mode != RunMode::Fetch => Interruption::ClosedStdout,
     };
