@@ -5,7 +5,7 @@ use std::time::Duration;
 use alloy::primitives::U256;
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
-use iono_client::keeper::{LeaseKeeper, Selection, Workload};
+use iono_client::keeper::{LeaseKeeper, Rental, Selection, Workload};
 use iono_client::lease::Status;
 use iono_client::leases::order_words;
 use iono_client::order::ProviderFilter;
@@ -76,31 +76,54 @@ async fn an_interrupted_rental_is_resumed_with_one_lease() {
     assert_eq!(order_count(&client).await, U256::from(2));
 }
 
+/// A rental whose order 1 was void when it last looked, and has a lease after a re-org.
+async fn rental_with_revived_order(devnet: &Devnet, provider: &FakeProvider, keeper: &LeaseKeeper) -> Rental {
+    let chain = devnet.anvil.provider();
+    let mut workload = hello();
+    workload.options.providers = ProviderFilter::Allowed(vec![provider.id]);
+    let mut rental = keeper.rental(workload);
+    let first = rental.place().await.unwrap();
+    let during_bidding = chain.anvil_snapshot().await.unwrap();
+    let_become_void(devnet, 1).await;
+    assert!(rental.wait(first).await.unwrap().is_none());
+
+    let old_head = chain.get_block_number().await.unwrap();
+    assert!(chain.anvil_revert(during_bidding).await.unwrap());
+    provider.accept(devnet, 1).await;
+    chain.anvil_mine(Some(old_head), None).await.unwrap();
+    rental
+}
+
+async fn open_leases(client: &Client) -> Vec<u64> {
+    let open = client.leases(false).await.unwrap().leases;
+    open.iter().map(|entry| entry.order).collect()
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_void_order_that_a_reorg_gives_a_lease_is_ended() {
     let devnet = quick_market().await;
-    let chain = devnet.anvil.provider();
     let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
     let client = funded(&devnet).await;
-    let mut workload = hello();
-    workload.options.providers = ProviderFilter::Allowed(vec![provider.id]);
-    let mut rental = LeaseKeeper::new(&client).rental(workload);
-    let first = rental.place().await.unwrap();
-    let during_bidding = chain.anvil_snapshot().await.unwrap();
-    let_become_void(&devnet, 1).await;
-    assert!(rental.wait(first).await.unwrap().is_none());
-
-    let old_head = client.chain().block_number().await.unwrap();
-    assert!(chain.anvil_revert(during_bidding).await.unwrap());
-    provider.accept(&devnet, 1).await;
-    chain.anvil_mine(Some(old_head), None).await.unwrap();
+    let mut rental = rental_with_revived_order(&devnet, &provider, &LeaseKeeper::new(&client)).await;
     let second = rental.place().await.unwrap();
     provider.accept(&devnet, 2).await;
 
     assert_eq!(rental.wait(second).await.unwrap().unwrap().lease, 2);
-    let open = client.leases(false).await.unwrap().leases;
-    assert_eq!(open.iter().map(|entry| entry.order).collect::<Vec<_>>(), [2]);
+    assert_eq!(open_leases(&client).await, [2]);
     assert!(!provider.has_manifest(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_keeper_ends_the_revived_order_of_an_aborted_rental() {
+    let devnet = quick_market().await;
+    let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
+    let client = funded(&devnet).await;
+    let keeper = LeaseKeeper::new(&client);
+    drop(rental_with_revived_order(&devnet, &provider, &keeper).await);
+    assert_eq!(open_leases(&client).await, [1]);
+
+    keeper.end_revived_orders().await;
+    assert!(open_leases(&client).await.is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]

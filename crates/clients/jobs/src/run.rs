@@ -87,6 +87,8 @@ impl Job {
         let mut stop = std::pin::pin!(stop);
         // The leases of an earlier run stay as they are if this fails.
         tokio::select! {
+            // A stop that is already there goes to the scheduler if nothing has to be prepared.
+            biased;
             prepared = buckets::prepare(&context) => prepared?,
             () = &mut stop => return Ok(()),
         }
@@ -151,6 +153,7 @@ impl Job {
         // A lease stays open if its task goes on, or its outputs are not fetched.
         let staying_open = scheduler.end().await;
         let closed = self.close_leases(client, &staying_open).await;
+        context.keeper.end_revived_orders().await;
         let delivered = checkpoint_transfer::finish(context).await;
         let stored = buckets::finish(context).await;
         // All steps are taken whatever fails. The error of the latest one is returned.

@@ -43,7 +43,7 @@ enum Step {
         result: Result<()>,
     },
     Ran {
-        worker: Worker,
+        worker: Box<Worker>,
         attempt: Attempt,
         outcome: Box<Result<Outcome>>,
     },
@@ -335,7 +335,7 @@ impl Scheduler {
                 context.stop.cancel();
                 outcome = Ok(Outcome::Stopped);
             }
-            Step::Ran { worker, attempt, outcome: Box::new(outcome) }
+            Step::Ran { worker: Box::new(worker), attempt, outcome: Box::new(outcome) }
         });
     }
 
@@ -371,7 +371,7 @@ impl Scheduler {
             }
             Step::Ran { worker, attempt, outcome } => {
                 self.fleet.task_ended(worker.index);
-                self.handle_outcome(worker, attempt, (*outcome)?)?;
+                self.handle_outcome(*worker, attempt, (*outcome)?)?;
             }
             Step::Closed => self.supply.lease_closed(),
         }

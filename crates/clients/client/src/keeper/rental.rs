@@ -12,22 +12,20 @@ use alloy::primitives::U256;
 use iono_bindings::OrderWords;
 use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::OrderState;
-use iono_tasks::Backoff;
 use iono_time::format::format_span;
 use iono_transactor::tx::StepReceipt;
 
 use super::race::{self, LostRace, VoidOrder};
+use super::revived::end_if_revived;
 use super::{LeaseKeeper, Selection, Workload};
 use crate::client::Client;
-use crate::event::{Event, Unfinished};
+use crate::event::Event;
 use crate::leases::order_words;
 use crate::order::{Deployed, DirectPolicy, PendingOrder};
 use crate::store::DeploymentRecord;
 
 /// How often a rental orders again for a lost race. Each order costs gas, and one provider could claim a race each time.
 const MAX_LOST_RACES: u32 = 10;
-/// After a re-org, a node's logs may be behind its state for some seconds.
-const RPC_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(3);
 
 /// One lease on its way. [`Rental::run`] repeats two steps: [`Rental::place`] and [`Rental::wait`].
 #[must_use]
@@ -144,22 +142,12 @@ impl Rental {
         self.keeper.client.end_deployment(&order.record).await.map(drop)
     }
 
-    /// Ends any earlier order of this rental that is no longer void. A re-org that goes back into the bidding of a void
-    /// order can give it a lease after all. Nobody would send that lease its manifest, but it would be billed beside
-    /// the one that has replaced it.
+    /// Ends any earlier order of this rental that is no longer void.
     async fn end_revived_orders(&mut self) {
-        let client = &self.keeper.client;
-        for record in std::mem::take(&mut self.replaced) {
-            let end = || Box::pin(client.end_deployment(&record));
-            // The rental has its result, and a doubt about an earlier order must not change that.
-            match RPC_RETRY.retry(end, |error| error.kind == ErrorKind::Rpc).await {
-                Ok(state) => {
-                    if let Some(order) = state.and_then(Unfinished::order) {
-                        client.emit(Event::OrderRevived { order });
-                    }
-                }
-                Err(error) => client.emit(Event::VoidOrderInDoubt { error }),
-            }
+        // A record leaves the list only after its check, so that the keeper gets it if this is aborted.
+        while let Some(record) = self.replaced.last() {
+            end_if_revived(&self.keeper.client, record).await;
+            self.replaced.pop();
         }
     }
 
@@ -260,6 +248,12 @@ impl Rental {
             self.deposited += cost.deposit.units;
             cost.deposit.units = self.deposited;
         }
+    }
+}
+
+impl Drop for Rental {
+    fn drop(&mut self) {
+        self.keeper.unchecked.lock().append(&mut self.replaced);
     }
 }
 
