@@ -14,8 +14,8 @@ use iono_client::chain::Chain;
 use iono_client::funds::DepositTarget;
 use iono_client::order::Unfinished;
 use iono_client::tx::Step;
-use iono_client::{Client, LocalAccount, Manifest, OrderOptions, PrivateKeySigner};
-use iono_testkit::{Devnet, Fault, PublicRpc};
+use iono_client::{Client, ErrorKind, LocalAccount, Manifest, OrderOptions, PrivateKeySigner};
+use iono_testkit::{Devnet, Fault, PublicRpc, eventually};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -105,6 +105,39 @@ async fn an_order_that_another_process_made_revert_is_sent_again() {
     assert_eq!(sent().await - before, 3, "two orders and the one that reverted");
     assert_eq!(client.unfinished().await.unwrap()[0].order, Some(2));
     assert_eq!(client.wallets().await.unwrap().len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_that_has_reverted_is_in_doubt_only_while_a_reorg_could_place_it() {
+    let (devnet, key) = (quick_market().await, PrivateKeySigner::random());
+    let other = builder(&devnet).signer(key.clone()).connect().await.unwrap();
+    other.faucet("1000", None).await.unwrap();
+    let spend_all = Box::pin(async move {
+        other.send_tokens(Address::repeat_byte(7), "1000", None).await.unwrap();
+    });
+    let client = overtaken(&devnet, &devnet.anvil.url(), key, spend_all).await;
+    assert_eq!(order_hello(&client).await.unwrap_err().kind, ErrorKind::Funds);
+
+    let record = client.unfinished().await.unwrap().remove(0);
+    assert!(matches!(client.state_of(&record).await.unwrap(), Some(Unfinished::Unmined)));
+    let has_ended = || async { client.state_of(&record).await.unwrap().is_none().then_some(()) };
+    eventually("the end of the doubt", Duration::from_secs(180), has_ended).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_an_order_that_has_left_the_machine_keeps_its_record_after_a_failure_of_the_rpc() {
+    let devnet = quick_market().await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
+    let (client, endpoint) = behind_public_rpc(&devnet).await;
+
+    endpoint.misbehave(&[Fault::HighTips(501)]);
+    let unsent = order_hello(&client).await.unwrap_err();
+    assert!(unsent.message.contains("a tip of 501 gwei"), "{unsent}");
+    assert_eq!(orders_and_records(&devnet, &client).await, (0, 0));
+
+    endpoint.misbehave(&[Fault::FalseRefusals("insufficient funds"), Fault::DeniedTransactions]);
+    assert_eq!(order_hello(&client).await.unwrap_err().kind, ErrorKind::Rpc);
+    assert_eq!(client.unfinished().await.unwrap().len(), 1);
 }
 
 async fn orders_and_records(devnet: &Devnet, client: &Client) -> (u64, usize) {

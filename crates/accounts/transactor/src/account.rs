@@ -66,6 +66,12 @@ pub trait Account: Send + Sync {
     /// Sends the transaction of a step.
     async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction>;
 
+    /// How many transactions have left this machine, refused ones too. If a failed [`send`](Self::send) has not changed
+    /// it, that transaction cannot be mined. `None` if the account cannot tell, as a wallet in a browser cannot.
+    fn broadcast_count(&self) -> Option<u64> {
+        None
+    }
+
     /// Called when a transaction was not mined in time. It may be lost, so an account that counts nonces has to take
     /// the next one from the chain.
     fn reset_nonce(&self) {}

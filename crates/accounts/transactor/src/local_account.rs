@@ -37,6 +37,7 @@ pub struct LocalAccount {
     max_tip_gwei: u64,
     /// The nonce after the highest one that is known to be used.
     next_nonce: AtomicU64,
+    broadcast_count: AtomicU64,
     /// Held while a nonce is chosen and used, so that tasks do not compete for it.
     sending: tokio::sync::Mutex<()>,
 }
@@ -128,6 +129,10 @@ impl Account for LocalAccount {
         .hint("nothing was sent; try again when they are done"))
     }
 
+    fn broadcast_count(&self) -> Option<u64> {
+        Some(self.broadcast_count.load(Ordering::Relaxed))
+    }
+
     fn reset_nonce(&self) {
         self.next_nonce.store(0, Ordering::Relaxed);
     }
@@ -143,6 +148,7 @@ impl LocalAccount {
             signer,
             max_tip_gwei: Self::DEFAULT_MAX_TIP_GWEI,
             next_nonce: AtomicU64::new(0),
+            broadcast_count: AtomicU64::new(0),
             sending: tokio::sync::Mutex::default(),
         }
     }
@@ -212,6 +218,7 @@ impl LocalAccount {
     /// Sends a transaction, and says whether it has got its nonce. An error of the RPC may be that of a repeated request
     /// whose first attempt has arrived, so the transaction is looked for before the error is believed.
     async fn broadcast(&self, chain: &Chain, step: &Step, signed: &TxEnvelope) -> Result<NonceUser> {
+        self.broadcast_count.fetch_add(1, Ordering::Relaxed);
         let Err(error) = chain.rpc.send_raw_transaction(&signed.encoded_2718()).await else {
             return Ok(NonceUser::ThisTransaction);
         };

@@ -16,6 +16,7 @@ use crate::docker::RecentExports;
 use crate::event::Event;
 use crate::inspected_images::InspectedImages;
 use crate::key_facts::{GroupClaim, KnownKeys};
+use crate::order::RuledOutOrders;
 use crate::renewal_plan::RenewalPlan;
 use crate::restorer::Restorer;
 use crate::store::{DeploymentRecord, Store};
@@ -36,6 +37,7 @@ pub struct Client {
     exports: Arc<Mutex<RecentExports>>,
     /// Held for reading while an order is sent, and for writing by [`Client::pause_orders`].
     pub(crate) placing: Arc<RwLock<()>>,
+    pub(crate) ruled_out: Arc<RuledOutOrders>,
     /// The spending keys that were read, by their escrow account.
     pub(crate) known_keys: Arc<KnownKeys>,
     /// See [`Client::with_image_folder`].
@@ -72,6 +74,7 @@ impl Client {
             images: Arc::default(),
             exports: Arc::default(),
             placing: Arc::default(),
+            ruled_out: Arc::default(),
             known_keys: Arc::default(),
             image_folder: None,
             attested_only: false,

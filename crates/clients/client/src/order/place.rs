@@ -7,6 +7,7 @@
 //! its *record*, with the manifest and that manifest's salted hash, is saved before it is sent. The random salt makes
 //! the hash unique, and the order is found on the chain by it.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, U256};
@@ -21,6 +22,7 @@ use iono_transactor::account::Nonce;
 use iono_transactor::allowance;
 use iono_transactor::permit::SignedPermit;
 use iono_transactor::tx::{ORDERING, Sender, Step, StepReceipt};
+use tokio::sync::OwnedRwLockReadGuard;
 
 use super::addresses::filter_providers;
 use super::availability::require_provider;
@@ -188,8 +190,6 @@ impl Client {
             None => Payer::Account { wallet: self.wallet(options.wallet) },
         };
         let _funds = self.lock_funds().await;
-        // This comes after the wait for the funds, so that a pause does not wait for the orders that are queued there.
-        let _placing = self.placing.read().await;
         let mut order = PendingOrder::new(self, record, options.timeout);
         order.images = images;
         order.booking = booking;
@@ -202,11 +202,22 @@ impl Client {
 /// How far the attempts to send an order have come.
 #[derive(Debug, Default)]
 struct Progress {
-    /// Whether the order was handed to the account for signing and sending. From then on it may exist despite a
-    /// failure, since an RPC can refuse a transaction and still forward it.
-    is_offered: bool,
+    /// Whether the order may have left this machine. From then on it may exist despite a failure, since an RPC can
+    /// refuse a transaction and still forward it.
+    may_have_left: bool,
     /// The nonce with which it was last sent.
     nonce: Option<Nonce>,
+    /// Makes [`Client::pause_orders`] wait for this order, from when it has a record.
+    placing: Option<OwnedRwLockReadGuard<()>>,
+}
+
+impl Progress {
+    /// Whether an order that has failed in this way can never be mined. One that was sent still can, even after a
+    /// revert, if a re-org follows.
+    fn is_certainly_unsent(&self, failure: &Error) -> bool {
+        let is_refused = matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined);
+        !self.may_have_left || (is_refused && self.nonce.is_none())
+    }
 }
 
 impl PendingOrder {
@@ -222,14 +233,10 @@ impl PendingOrder {
         }
         let mut progress = Progress::default();
         let placed = self.send_until_placed(draft, &cost, payer, &mut progress).await;
-        // The record is removed only if the order was refused before it was sent, so that nothing is left to resume. An
-        // order that was sent may still be mined, even after a revert, if a re-org follows.
-        let is_refused = placed.as_ref().is_err_and(|failure| {
-            matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined)
-        });
-        let was_sent = progress.nonce.is_some();
-        if is_refused && !was_sent {
-            self.client.store().remove_deployment(self.record.hash).await?;
+        // Nothing is left to resume of an order that was not sent. If its record cannot be removed, a later order does
+        // that, and the tenant still learns why this one has failed.
+        if placed.as_ref().is_err_and(|failure| progress.is_certainly_unsent(failure)) {
+            drop(self.client.store().remove_deployment(self.record.hash).await);
         }
         let MinedOrder { order, block } = placed?;
         self.id = order;
@@ -269,7 +276,7 @@ impl PendingOrder {
             let has_waited = self.wait_for_pending().await?;
             // A failure does not prove that the order is not placed: the RPC may have forwarded it all the same. It is
             // sent again only if the chain rules that out, or the tenant would pay for two leases.
-            if progress.is_offered
+            if progress.may_have_left
                 && let Some(placed) =
                     checkpoint.order_since(self.client.chain(), &self.record, progress.nonce).await?
             {
@@ -279,6 +286,7 @@ impl PendingOrder {
             // Unless another operation of the key has interfered, the same order would only be refused again.
             let has_interference = funds_now != funds || has_waited || lacks_allowance;
             if !has_interference || attempts >= MAX_ATTEMPTS {
+                self.client.ruled_out.note(self.record.hash);
                 return Err(failure);
             }
             funds = funds_now;
@@ -362,13 +370,31 @@ impl PendingOrder {
         if self.client.is_dry_run() {
             return sender.send_last(step).await;
         }
-        // Saved before the order is sent, so that it can be resumed if this process dies.
+        self.save_and_send(&sender, &step, progress).await
+    }
+
+    /// Saves the record before it sends the order, so that the order can be resumed if this process dies.
+    async fn save_and_send(
+        &self,
+        sender: &Sender,
+        step: &Step,
+        progress: &mut Progress,
+    ) -> Result<StepReceipt> {
+        // A later attempt keeps the guard of the first. It would wait for ever behind a pause that waits for that one.
+        if progress.placing.is_none() {
+            progress.placing = Some(Arc::clone(&self.client.placing).read_owned().await);
+        }
         if let Some(plan) = &self.renewal_plan {
             self.client.store().save_renewal_plan(self.record.hash, Some(plan)).await?;
         }
         self.client.store().save_deployment(&self.record).await?;
-        progress.is_offered = true;
-        sender.execute(&step, &mut progress.nonce).await
+
+        let broadcasts = sender.account().broadcast_count();
+        let outcome = sender.execute(step, &mut progress.nonce).await;
+        let may_have_broadcast = broadcasts.is_none() || broadcasts != sender.account().broadcast_count();
+        // A user operation is no broadcast of the account, but has a nonce once it has left.
+        progress.may_have_left |= may_have_broadcast || progress.nonce.is_some();
+        outcome
     }
 
     /// The order's transaction if a spending key pays. A key takes no deposit with an order, so what is missing goes

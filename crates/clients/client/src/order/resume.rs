@@ -20,7 +20,7 @@ use crate::leases::{lease_words, order_words};
 use crate::store::DeploymentRecord;
 
 /// Seconds after which an order that is in no block is considered lost.
-const UNMINED_ORDER_TIMEOUT: u64 = 3_600;
+pub(super) const UNMINED_ORDER_TIMEOUT: u64 = 3_600;
 
 impl Client {
     /// Continues the account's interrupted deployments, each for at most `timeout`. Those of another running process
@@ -149,6 +149,9 @@ impl Client {
 
     /// Nodes drop an old transaction, but a user operation stays valid until its nonce is used.
     fn may_be_mined(&self, record: &DeploymentRecord) -> bool {
+        if self.ruled_out.is_final(record.hash) {
+            return false;
+        }
         unix_now().saturating_sub(record.created) < UNMINED_ORDER_TIMEOUT
             || self.has_operations_in_doubt(record.account)
     }
