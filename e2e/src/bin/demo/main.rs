@@ -1,6 +1,6 @@
 //! `make demo`: rents containers on this machine from providers that it starts, and prints each step. It writes
-//! `target/demo.json` and fails only if something has not worked. `STAGES` chooses the stages, and
-//! `KEEP=1` leaves the network running.
+//! `target/demo.json` and fails only if something has not worked. Its argument, such as `rent,quorum`, chooses the
+//! stages, and `KEEP=1` leaves the network running.
 
 mod economy;
 mod figures;
@@ -43,7 +43,7 @@ async fn main() -> ExitCode {
 }
 
 async fn run() -> Result<()> {
-    let stages = Stage::chosen(&std::env::var("STAGES").unwrap_or_default())?;
+    let stages = Stage::chosen(&std::env::args().nth(1).unwrap_or_default())?;
     remove_old_figures()?;
     let mut story = Story::start(stages).await?;
     story.run().await?;
