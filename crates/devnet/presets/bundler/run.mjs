@@ -7,6 +7,7 @@ const METHOD_NOT_FOUND = -32601;
 const realFetch = fetch;
 const machineNow = Date.now;
 let clockOffsetMs = 0;
+let lastTip = 1n;
 
 async function askChain(method, ...params) {
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });
@@ -17,10 +18,14 @@ async function askChain(method, ...params) {
 
 // The tip that is part of the chain's price of gas. Alto would replace a tip of zero by one of its own.
 async function presentTip() {
+  const before = await askChain("eth_getBlockByNumber", "pending", false);
   const gasPrice = BigInt(await askChain("eth_gasPrice"));
-  const block = await askChain("eth_getBlockByNumber", "pending", false);
-  const tip = gasPrice - BigInt(block.baseFeePerGas);
-  return tip > 0n ? tip : 1n;
+  const after = await askChain("eth_getBlockByNumber", "pending", false);
+  // If the base fee may have changed between the requests, that change would look like a tip.
+  if (before.number !== after.number || before.baseFeePerGas !== after.baseFeePerGas) return lastTip;
+  const tip = gasPrice - BigInt(after.baseFeePerGas);
+  lastTip = tip > 0n ? tip : 1n;
+  return lastTip;
 }
 
 // In these two methods Anvil suggests a tip of 1 gwei, even on a devnet whose gas costs a hundredth of that.
