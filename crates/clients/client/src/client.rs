@@ -16,9 +16,9 @@ use crate::docker::RecentExports;
 use crate::event::Event;
 use crate::inspected_images::InspectedImages;
 use crate::key_facts::{GroupClaim, KnownKeys};
-use crate::order::RuledOutOrders;
 use crate::renewal_plan::RenewalPlan;
 use crate::restorer::Restorer;
+use crate::ruled_out::RuledOutOrders;
 use crate::store::{DeploymentRecord, Store};
 
 pub(crate) type EventHandler = Arc<dyn Fn(Event) + Send + Sync>;

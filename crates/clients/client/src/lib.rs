@@ -38,6 +38,7 @@ mod reexports;
 mod remote;
 mod renewal_plan;
 mod restorer;
+mod ruled_out;
 mod screening;
 pub mod spending_keys;
 pub mod store;

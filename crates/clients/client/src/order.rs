@@ -23,7 +23,6 @@ mod pulls;
 mod renewal;
 mod resume;
 mod room;
-mod ruled_out;
 mod start;
 
 use alloy::primitives::U256;
@@ -41,7 +40,6 @@ pub use self::pause::OrderPause;
 pub use self::pending::{Blocks, Deployed, PendingOrder, Seconds};
 pub use self::place::OrderOptions;
 pub use self::room::SuitableProvider;
-pub(crate) use self::ruled_out::RuledOutOrders;
 use crate::client::Client;
 pub use crate::draft::{Price, ProviderFilter};
 pub use crate::event::{OrderCost, Unfinished};

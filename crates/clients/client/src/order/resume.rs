@@ -17,10 +17,8 @@ use crate::event::{Event, Unfinished};
 use crate::lease::find_order::order_of;
 use crate::lease::terms;
 use crate::leases::{lease_words, order_words};
+use crate::ruled_out::UNMINED_ORDER_TIMEOUT;
 use crate::store::DeploymentRecord;
-
-/// Seconds after which an order that is in no block is considered lost.
-pub(super) const UNMINED_ORDER_TIMEOUT: u64 = 3_600;
 
 impl Client {
     /// Continues the account's interrupted deployments, each for at most `timeout`. Those of another running process

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use alloy::primitives::B256;
 use parking_lot::Mutex;
 
-use super::resume::UNMINED_ORDER_TIMEOUT;
-
+/// Seconds after which any order that is in no block is considered lost.
+pub(crate) const UNMINED_ORDER_TIMEOUT: u64 = 3_600;
 /// How long a re-org is expected to be able to undo the finding. That is five blocks of Ethereum.
 const REORG_TIME: Duration = Duration::from_secs(60);
 
@@ -20,7 +20,7 @@ const REORG_TIME: Duration = Duration::from_secs(60);
 pub(crate) struct RuledOutOrders(Mutex<HashMap<B256, Instant>>);
 
 impl RuledOutOrders {
-    pub(super) fn note(&self, record: B256) {
+    pub(crate) fn note(&self, record: B256) {
         let mut orders = self.0.lock();
         // Older orders count as lost anyway.
         orders.retain(|_, since| since.elapsed().as_secs() < UNMINED_ORDER_TIMEOUT);
@@ -28,7 +28,7 @@ impl RuledOutOrders {
     }
 
     /// Whether the order was ruled out so long ago that no re-org will place it.
-    pub(super) fn is_final(&self, record: B256) -> bool {
+    pub(crate) fn is_final(&self, record: B256) -> bool {
         self.0.lock().get(&record).is_some_and(|since| since.elapsed() >= REORG_TIME)
     }
 }
