@@ -131,6 +131,7 @@ struct Controller {
     ordering: Ordering,
     /// What the order of one replica takes from the spending key; `None` until it was quoted.
     order_cost: Option<OrderCost>,
+    started_at: Instant,
     /// When a provider of the market has last answered.
     market_answered: Option<Instant>,
     /// The requests at the gateway, as of the latest decision.
@@ -177,6 +178,7 @@ impl Controller {
             memory,
             ordering: Ordering::Told(LastOrder::Settled),
             order_cost: None,
+            started_at: Instant::now(),
             market_answered: None,
             decision: None,
             revision: None,

@@ -97,13 +97,15 @@ impl Memory {
 
     /// Learns what does not depend on the chain: the time, the settings, and an order that was not placed.
     pub(crate) fn begin(&mut self, settings: &Settings, observation: &Observation) -> Tick {
-        let tick = self.clock.tick(observation.now, observation.chain.is_some());
+        let tick = self.clock.tick(observation.now, observation.uptime, observation.chain.is_some());
         if tick.is_interrupted {
             self.forget_recent();
         }
         self.pace.pass(tick.passed);
         self.strikes.pass(tick.passed);
         self.trials.follow(settings);
+        // A controller that may not act does not scale, but its status has to follow a lower maximum too.
+        self.scaler.target = self.scaler.target.min(settings.max_replicas);
         if self.attempt != settings.attempt {
             self.attempt = settings.attempt;
             self.trials.try_again();

@@ -16,6 +16,8 @@ use crate::settings::Version;
 pub struct Observation {
     /// The controller's clock. Only differences count.
     pub now: Timestamp,
+    /// For how long this run of the controller has lasted, by a clock that nobody can set.
+    pub uptime: Duration,
     /// What the chain says, or `None` if it does not answer or makes no blocks.
     pub chain: Option<ChainView>,
     /// Highest number of requests that were in flight or waiting at the gateway since the last decision.

@@ -57,6 +57,7 @@ impl Controller {
         self.load = self.gateway.take_load();
         Some(Observation {
             now: Timestamp::now(),
+            uptime: self.started_at.elapsed(),
             chain,
             peak_requests: u32::try_from(self.load.peak).unwrap_or(u32::MAX),
             reaches_providers: self.market_answered.is_some_and(|at| at.elapsed() < MARKET_ANSWER_LIFE),

@@ -28,19 +28,26 @@ pub(crate) struct Clock {
     /// Whether this process has made a decision before. It is false after a restart, however short that was.
     #[serde(skip)]
     is_running: bool,
+    /// The uptime at the last decision.
+    #[serde(skip)]
+    uptime: Duration,
     #[serde(skip)]
     chain_away_for: Duration,
 }
 
 impl Clock {
-    pub(crate) fn tick(&mut self, now: Timestamp, has_chain: bool) -> Tick {
+    pub(crate) fn tick(&mut self, now: Timestamp, uptime: Duration, has_chain: bool) -> Tick {
         let decided_at = self.decided_at.replace(now).unwrap_or(now);
         let passed = now.saturating_duration_since(decided_at);
+        // A clock that is set ahead by less than `MAX_GAP` goes unnoticed, and must not cut a drain short.
+        let run_for = uptime.saturating_sub(self.uptime);
+        self.uptime = uptime;
         self.chain_away_for =
             if has_chain { Duration::ZERO } else { self.chain_away_for.saturating_add(passed) };
-        let is_interrupted = !self.is_running || passed > MAX_GAP || self.chain_away_for > MAX_CHAIN_AWAY;
+        let has_gap = passed > MAX_GAP || run_for > MAX_GAP;
+        let is_interrupted = !self.is_running || has_gap || self.chain_away_for > MAX_CHAIN_AWAY;
         self.is_running = true;
-        let watched = if is_interrupted { Duration::ZERO } else { passed };
+        let watched = if is_interrupted { Duration::ZERO } else { run_for };
         Tick { passed, watched, is_interrupted }
     }
 }

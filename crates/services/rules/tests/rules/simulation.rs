@@ -67,6 +67,17 @@ fn a_service_stays_within_its_bounds_and_returns_to_its_target() {
     }
 }
 
+#[test]
+fn histories_with_rare_faults_pass() {
+    let cases = [
+        (1_283_158_398, "the clock is set 40 s ahead during a drain"),
+        (1_283_159_441, "the maximum is lowered while the key is revoked"),
+    ];
+    for (seed, fault) in cases {
+        assert_eq!(History::new(seed, false).run(), Ok(()), "{fault}");
+    }
+}
+
 fn expected_events() -> BTreeSet<Event> {
     let reasons = [
         CloseReason::Surplus,

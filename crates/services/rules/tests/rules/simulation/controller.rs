@@ -33,6 +33,7 @@ pub(super) struct Controller {
     /// Whether it is killed as soon as it has sent an order.
     pub(super) dies_after_ordering: bool,
     pub(super) is_dead: bool,
+    started_at: u64,
     /// Since when it has been able to probe.
     probing_since: u64,
     last_order: LastOrder,
@@ -52,6 +53,7 @@ impl Controller {
             clock_error_secs: 0,
             dies_after_ordering: false,
             is_dead: false,
+            started_at: world.now,
             probing_since: world.now,
             last_order: LastOrder::Settled,
             ended_seen: 0,
@@ -77,6 +79,7 @@ impl Controller {
         }
         let observation = Observation {
             now: Timestamp::from_secs(world.now.wrapping_add(self.clock_error_secs)),
+            uptime: Duration::from_secs(world.now - self.started_at),
             chain: world.has_chain().then(|| self.view(world, can_probe)),
             peak_requests: if world.has_link() { world.load } else { 0 },
             reaches_providers: world.has_link() && world.sellers.iter().any(Seller::answers),

@@ -147,6 +147,7 @@ impl Scene {
     pub(super) fn decide(&mut self) -> Decision {
         let observation = Observation {
             now: Timestamp::from_secs(self.now),
+            uptime: Duration::from_secs(self.now),
             chain: self.has_chain.then(|| self.view.clone()),
             peak_requests: self.requests,
             reaches_providers: self.reaches_providers,
