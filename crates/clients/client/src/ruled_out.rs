@@ -1,8 +1,8 @@
 //! Remembers the orders that this process has sent, and that the chain has ruled out: their transaction has reverted,
 //! or another one has taken its nonce.
 //!
-//! The record of such an order stays, since a re-org can still place it. But whoever waits for the order's end need
-//! not wait for as long as for one that may lie in a node's pool.
+//! The record of such an order stays, since a re-org can still place it. The order is in doubt only while a re-org is
+//! likely, which is much shorter than a transaction can wait in a node's pool.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};

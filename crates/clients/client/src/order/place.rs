@@ -380,7 +380,8 @@ impl PendingOrder {
         step: &Step,
         progress: &mut Progress,
     ) -> Result<StepReceipt> {
-        // A later attempt keeps the guard of the first. It would wait for ever behind a pause that waits for that one.
+        // The guard is taken only once. A second one would queue behind a pause that waits for the first, and neither
+        // could go on.
         if progress.placing.is_none() {
             progress.placing = Some(Arc::clone(&self.client.placing).read_owned().await);
         }

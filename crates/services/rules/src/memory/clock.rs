@@ -39,7 +39,8 @@ impl Clock {
     pub(crate) fn tick(&mut self, now: Timestamp, uptime: Duration, has_chain: bool) -> Tick {
         let decided_at = self.decided_at.replace(now).unwrap_or(now);
         let passed = now.saturating_duration_since(decided_at);
-        // A clock that is set ahead by less than `MAX_GAP` goes unnoticed, and must not cut a drain short.
+        // The watched time comes from the uptime. Otherwise a clock that is set ahead by less than `MAX_GAP` would cut a
+        // drain short.
         let run_for = uptime.saturating_sub(self.uptime);
         self.uptime = uptime;
         self.chain_away_for =
