@@ -72,6 +72,7 @@ fn histories_with_rare_faults_pass() {
     let cases = [
         (1_283_158_398, "the clock is set 40 s ahead during a drain"),
         (1_283_159_441, "the maximum is lowered while the key is revoked"),
+        (2_645_622_007, "a provider fails during an update in place"),
     ];
     for (seed, fault) in cases {
         assert_eq!(History::new(seed, false).run(), Ok(()), "{fault}");

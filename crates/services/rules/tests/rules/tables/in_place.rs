@@ -206,6 +206,17 @@ fn a_replica_whose_way_back_fails_is_replaced() {
 }
 
 #[test]
+fn the_abandon_time_includes_a_failed_update_and_its_way_back() {
+    let mut scene = updating(STARTING, HANGS);
+    scene.after(MINUTE);
+    agree_on(&mut scene, OLD);
+    scene.decide();
+    set(&mut scene, STARTING, HANGS);
+    let abandon_secs = scene.settings.times.abandon.as_secs();
+    assert_eq!(scene.secs_until_close(HOUR), Some(abandon_secs - MINUTE));
+}
+
+#[test]
 fn a_restarted_controller_takes_up_an_update_that_it_does_not_remember() {
     let mut scene = outdated();
     scene.memory = Default::default();
