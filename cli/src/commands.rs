@@ -79,6 +79,14 @@ use iono_client::Result;
 
 /// Runs one command.
 pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
+    let report = dispatch(context, command).await?;
+    if report.status == interrupt::INTERRUPTED_STATUS {
+        interrupt::clean_up(context).await;
+    }
+    Ok(report)
+}
+
+async fn dispatch(context: &Context, command: Command) -> Result<Report> {
     match command {
         Command::Init(args) => init::run(context, &args).await,
         Command::Wallet(args) => wallet::run(context, args).await,

@@ -182,6 +182,11 @@ impl Context {
         self.client.get_or_try_init(connect).await
     }
 
+    /// The client, if the command has used it.
+    pub(crate) fn connected_client(&self) -> Option<&Client> {
+        self.client.get()
+    }
+
     /// A new client with its own handler of progress.
     pub(crate) async fn client_with(
         &self,

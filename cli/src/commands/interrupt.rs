@@ -4,6 +4,8 @@ use std::io;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use crate::context::Context;
+
 /// Exit status of an interrupted process, as in shells.
 pub(crate) const INTERRUPTED_STATUS: u8 = 130;
 
@@ -16,6 +18,15 @@ pub(crate) fn wait_for_signal() -> impl Future<Output = ()> {
             () = receive(sigint) => {}
             () = receive(sigterm) => {}
         }
+    }
+}
+
+/// Ends any order that an interrupted command had replaced, if a re-org has given it a lease. Another signal skips that.
+pub(super) async fn clean_up(context: &Context) {
+    let Some(client) = context.connected_client() else { return };
+    tokio::select! {
+        () = client.end_revived_orders() => {}
+        () = wait_for_signal() => {}
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
@@ -11,7 +12,9 @@ use iono_client::leases::order_words;
 use iono_client::order::ProviderFilter;
 use iono_client::{Client, ErrorKind, Manifest, OrderOptions};
 use iono_primitives::Rate;
-use iono_testkit::Devnet;
+use iono_testkit::{Devnet, eventually};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 
 use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
@@ -25,6 +28,11 @@ fn hello() -> Workload {
 
 async fn order_count(client: &Client) -> U256 {
     client.chain().order_book().orderCount().call().await.unwrap()
+}
+
+async fn wait_for_order(client: &Client, order: u64) {
+    let is_placed = async || (order_count(client).await >= U256::from(order)).then_some(());
+    eventually("the order", Duration::from_mins(1), is_placed).await.unwrap();
 }
 
 /// Lets the bidding of an order pass, and decides it from another account.
@@ -77,11 +85,11 @@ async fn an_interrupted_rental_is_resumed_with_one_lease() {
 }
 
 /// A rental whose order 1 was void when it last looked, and has a lease after a re-org.
-async fn rental_with_revived_order(devnet: &Devnet, provider: &FakeProvider, keeper: &LeaseKeeper) -> Rental {
+async fn rental_with_revived_order(devnet: &Devnet, provider: &FakeProvider, client: &Client) -> Rental {
     let chain = devnet.anvil.provider();
     let mut workload = hello();
     workload.options.providers = ProviderFilter::Allowed(vec![provider.id]);
-    let mut rental = keeper.rental(workload);
+    let mut rental = LeaseKeeper::new(client).rental(workload);
     let first = rental.place().await.unwrap();
     let during_bidding = chain.anvil_snapshot().await.unwrap();
     let_become_void(devnet, 1).await;
@@ -104,7 +112,7 @@ async fn a_void_order_that_a_reorg_gives_a_lease_is_ended() {
     let devnet = quick_market().await;
     let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
     let client = funded(&devnet).await;
-    let mut rental = rental_with_revived_order(&devnet, &provider, &LeaseKeeper::new(&client)).await;
+    let mut rental = rental_with_revived_order(&devnet, &provider, &client).await;
     let second = rental.place().await.unwrap();
     provider.accept(&devnet, 2).await;
 
@@ -114,16 +122,51 @@ async fn a_void_order_that_a_reorg_gives_a_lease_is_ended() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_keeper_ends_the_revived_order_of_an_aborted_rental() {
+async fn the_client_ends_the_revived_order_of_an_aborted_rental() {
     let devnet = quick_market().await;
     let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
     let client = funded(&devnet).await;
-    let keeper = LeaseKeeper::new(&client);
-    drop(rental_with_revived_order(&devnet, &provider, &keeper).await);
+    drop(rental_with_revived_order(&devnet, &provider, &client).await);
     assert_eq!(open_leases(&client).await, [1]);
 
-    keeper.end_revived_orders().await;
+    client.end_revived_orders().await;
     assert!(open_leases(&client).await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_interrupted_command_ends_its_revived_order() {
+    let devnet = quick_market().await;
+    let chain = devnet.anvil.provider();
+    let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
+    let observer = funded(&devnet).await;
+    let ann = Person::funded(&devnet);
+    let file = ann.write("hello.yaml", HELLO);
+    let mut command = ann.command(&["deploy", file.to_str().unwrap(), "--allow", &provider.id.to_string()]);
+    let mut deploying = command.spawn().unwrap();
+    let process = Pid::from_raw(deploying.id().try_into().unwrap());
+
+    wait_for_order(&observer, 1).await;
+    let during_bidding = chain.anvil_snapshot().await.unwrap();
+    // The command is stopped while the test changes the chain, or it might decide its order first.
+    kill(process, Signal::SIGSTOP).unwrap();
+    let_become_void(&devnet, 1).await;
+    kill(process, Signal::SIGCONT).unwrap();
+    wait_for_order(&observer, 2).await;
+
+    kill(process, Signal::SIGSTOP).unwrap();
+    let old_head = chain.get_block(BlockId::latest()).await.unwrap().unwrap();
+    let second_order = old_head.transactions.hashes().next().unwrap();
+    let second_order = chain.get_raw_transaction_by_hash(second_order).await.unwrap().unwrap();
+    assert!(chain.anvil_revert(during_bidding).await.unwrap());
+    provider.accept(&devnet, 1).await;
+    // A real node mines the transactions of the dropped blocks again, and Anvil does not.
+    chain.send_raw_transaction(&second_order).await.unwrap().get_receipt().await.unwrap();
+    chain.anvil_mine(Some(old_head.header.number), None).await.unwrap();
+    kill(process, Signal::SIGINT).unwrap();
+    kill(process, Signal::SIGCONT).unwrap();
+
+    assert_eq!(deploying.wait().unwrap().code(), Some(130));
+    assert_eq!(ann.json(&["status", "1"])["state"], "closed");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -38,6 +38,8 @@ pub struct Client {
     /// Held for reading while an order is sent, and for writing by [`Client::pause_orders`].
     pub(crate) placing: Arc<RwLock<()>>,
     pub(crate) ruled_out: Arc<RuledOutOrders>,
+    /// The void orders of dropped rentals, until [`Client::end_revived_orders`] looks at them again.
+    pub(crate) unchecked_void_orders: Arc<parking_lot::Mutex<Vec<DeploymentRecord>>>,
     /// The spending keys that were read, by their escrow account.
     pub(crate) known_keys: Arc<KnownKeys>,
     /// See [`Client::with_image_folder`].
@@ -75,6 +77,7 @@ impl Client {
             exports: Arc::default(),
             placing: Arc::default(),
             ruled_out: Arc::default(),
+            unchecked_void_orders: Arc::default(),
             known_keys: Arc::default(),
             image_folder: None,
             attested_only: false,

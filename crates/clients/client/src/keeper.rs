@@ -14,18 +14,13 @@ mod race;
 mod rental;
 mod revived;
 
-use std::fmt;
-use std::sync::Arc;
-
 use alloy::primitives::U256;
 use iono_error::Result;
-use parking_lot::Mutex;
 
 pub use self::rental::Rental;
 use crate::client::Client;
 use crate::manifest::Manifest;
 use crate::order::{Bookings, Deployed, OrderOptions};
-use crate::store::DeploymentRecord;
 
 /// How the provider of a lease is found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -90,26 +85,16 @@ impl Workload {
 }
 
 /// Rents leases. Its clones know of each other's direct orders.
-#[derive(Clone)]
+#[derive(Debug, Clone)]
 pub struct LeaseKeeper {
     client: Client,
     bookings: Bookings,
-    /// The void orders of rentals that were dropped before they had looked at them again.
-    unchecked: Arc<Mutex<Vec<DeploymentRecord>>>,
-}
-
-/// Leaves the records out, since their manifests may have secrets.
-impl fmt::Debug for LeaseKeeper {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut keeper = formatter.debug_struct("LeaseKeeper");
-        keeper.field("client", &self.client).field("bookings", &self.bookings).finish_non_exhaustive()
-    }
 }
 
 impl LeaseKeeper {
     /// A keeper that orders with this client.
     pub fn new(client: &Client) -> Self {
-        Self { client: client.clone(), bookings: Bookings::default(), unchecked: Arc::default() }
+        Self { client: client.clone(), bookings: Bookings::default() }
     }
 
     /// A clone that orders with another client of the same market.
@@ -127,15 +112,6 @@ impl LeaseKeeper {
     /// The steps of [`LeaseKeeper::rent`], for callers that keep their own record of orders. Nothing is sent yet.
     pub fn rental(&self, workload: Workload) -> Rental {
         Rental::new(self.clone(), workload)
-    }
-
-    /// Ends the void orders of dropped rentals to which a re-org has given a lease. A rental that runs to its end does
-    /// so by itself, so call this only after you have aborted some.
-    pub async fn end_revived_orders(&self) {
-        let unchecked = std::mem::take(&mut *self.unchecked.lock());
-        for record in &unchecked {
-            revived::end_if_revived(&self.client, record).await;
-        }
     }
 
     /// Notes that a provider has let a direct order become void, so that the next ones go to others. A [`Rental`] does

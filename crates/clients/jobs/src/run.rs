@@ -153,7 +153,7 @@ impl Job {
         // A lease stays open if its task goes on, or its outputs are not fetched.
         let staying_open = scheduler.end().await;
         let closed = self.close_leases(client, &staying_open).await;
-        context.keeper.end_revived_orders().await;
+        client.end_revived_orders().await;
         let delivered = checkpoint_transfer::finish(context).await;
         let stored = buckets::finish(context).await;
         // All steps are taken whatever fails. The error of the latest one is returned.

@@ -13,6 +13,7 @@ impl Operations {
         self.tasks.close();
         // A job has a minute to stop, for which no other lease should be billed.
         tokio::join!(self.close_temporary_leases(), self.tasks.wait());
+        self.client.end_revived_orders().await;
         // This is the second try at those that have failed, and the first at those that were ordered meanwhile.
         self.close_temporary_leases().await
     }

@@ -144,7 +144,7 @@ impl Rental {
 
     /// Ends any earlier order of this rental that is no longer void.
     async fn end_revived_orders(&mut self) {
-        // A record leaves the list only after its check, so that the keeper gets it if this is aborted.
+        // A record leaves the list only after its check, so that the client gets it if this is aborted.
         while let Some(record) = self.replaced.last() {
             end_if_revived(&self.keeper.client, record).await;
             self.replaced.pop();
@@ -253,7 +253,7 @@ impl Rental {
 
 impl Drop for Rental {
     fn drop(&mut self) {
-        self.keeper.unchecked.lock().append(&mut self.replaced);
+        self.keeper.client.unchecked_void_orders.lock().append(&mut self.replaced);
     }
 }
 
