@@ -79,11 +79,9 @@ use iono_client::Result;
 
 /// Runs one command.
 pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
-    let report = dispatch(context, command).await?;
-    if report.status == interrupt::INTERRUPTED_STATUS {
-        interrupt::clean_up(context).await;
-    }
-    Ok(report)
+    let outcome = dispatch(context, command).await;
+    interrupt::clean_up(context).await;
+    outcome
 }
 
 async fn dispatch(context: &Context, command: Command) -> Result<Report> {

@@ -25,8 +25,10 @@ pub(crate) fn wait_for_signal() -> impl Future<Output = ()> {
 pub(super) async fn clean_up(context: &Context) {
     let Some(client) = context.connected_client() else { return };
     tokio::select! {
+        // Signals are caught only if there is work to wait for. Once caught, they no longer end the process.
+        biased;
         () = client.end_revived_orders() => {}
-        () = wait_for_signal() => {}
+        () = async { wait_for_signal().await } => {}
     }
 }
 
