@@ -68,7 +68,7 @@ pub(crate) struct Track {
     /// Time for which it has served without a break.
     #[serde(rename = "serving_secs", with = "iono_time::seconds")]
     serving_time: Duration,
-    /// Time in which it was seen down since it last served, also during updates in place.
+    /// Time in which it was seen down since it last served.
     #[serde(rename = "down_secs", with = "iono_time::seconds")]
     pub(crate) down_time: Duration,
     /// Time since it has failed, whether or not it has served in it.
@@ -124,13 +124,11 @@ impl Track {
         let has_new_version = self.has_served && earlier.is_some_and(|earlier| earlier != replica.version);
         let is_unsent = replica.lease().is_some_and(|lease| lease.rollout == Rollout::Unsent);
         if has_new_version || (is_unsent && self.update.is_none()) {
-            // The new version neither inherits the failures of the old one, nor its merits. Only the down time goes on,
-            // since it bounds the rent that is paid for nothing.
+            // The new version neither inherits the failures of the old one, nor its merits.
             *self = Self {
                 is_matched: self.is_matched,
                 has_notice: self.has_notice,
                 has_served: true,
-                down_time: self.down_time,
                 version: self.version,
                 update: Some(Update::default()),
                 recent: self.recent,
@@ -196,10 +194,6 @@ impl Track {
         let is_serving = lease.health == Health::Serving;
         let is_unchanged = self.recent.was_serving.replace(is_serving) == Some(is_serving);
         let time = if is_unchanged { connectivity.connected_time(watched) } else { Duration::ZERO };
-        if self.has_served {
-            self.down_time = if is_serving { Duration::ZERO } else { self.down_time + time };
-        }
-
         // An update in place stops the containers on purpose, and has time limits of its own. The replica is still
         // blamed if its provider does not answer.
         let is_excused = self.update.is_some_and(|update| !update.has_failed);
@@ -224,6 +218,7 @@ impl Track {
         if self.update.is_none() {
             self.serving_time += time;
         }
+        self.down_time = Duration::ZERO;
         self.owed_time = self.owed_time.saturating_sub(time);
         if self.owed_time.is_zero() {
             self.has_failed = false;
@@ -234,6 +229,7 @@ impl Track {
     fn count_down(&mut self, time: Duration, times: &Times) {
         let max_owed_time = times.grace.max(Duration::from_secs(1)).saturating_mul(SERVED_SECS_PER_DOWN_SEC);
         self.serving_time = Duration::ZERO;
+        self.down_time += time;
         self.owed_time = max_owed_time.min(self.owed_time + time * SERVED_SECS_PER_DOWN_SEC);
         self.has_failed |= self.owed_time == max_owed_time;
     }

@@ -77,6 +77,8 @@ pub(super) struct Rental {
     pub(super) workload: Workload,
     /// How far its provider has come with its version, if it still runs the containers of another.
     pub(super) replacement: Option<Replacement>,
+    /// When the chain last named another version for it.
+    pub(super) updated_at: Option<u64>,
     /// What counts against the limit for it, in the latest hour in which it has locked money.
     pub(super) charge: Charge,
 }

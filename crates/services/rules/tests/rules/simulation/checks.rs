@@ -193,7 +193,10 @@ impl Checks {
                 self.idle_since.remove(&replica.id);
                 continue;
             }
-            let idle_secs = world.now - *self.idle_since.entry(replica.id).or_insert(world.now);
+            let idle_since = *self.idle_since.entry(replica.id).or_insert(world.now);
+            // An update in place has its own time, and the abandon time follows it.
+            let update_due = world.update_due(replica.id).unwrap_or_default();
+            let idle_secs = world.now.saturating_sub(idle_since.max(update_due));
             let has_served = self.seen_serving.contains(&replica.id);
             let allowed_secs = if has_served {
                 times.abandon.as_secs()

@@ -57,7 +57,14 @@ impl World {
         if let Some(rental) = self.chain.rentals.iter_mut().find(|rental| rental.id == id) {
             rental.version = version;
             rental.replacement = Some(Replacement::Unsent);
+            rental.updated_at = Some(self.now);
         }
+    }
+
+    /// When the latest update in place of a lease has had its time; `None` if the lease has had none.
+    pub(super) fn update_due(&self, id: LeaseId) -> Option<u64> {
+        let rental = self.chain.rental(id)?;
+        Some(rental.updated_at? + fetch_secs(rental.version) + self.settings.times.update().as_secs())
     }
 
     /// A provider gets the manifest that the chain names.

@@ -286,6 +286,7 @@ impl World {
             hourly_price: 0,
             workload: Workload { image: self.image(version), started_at: None, damage: None },
             replacement: None,
+            updated_at: None,
             charge,
         };
         self.chain.rentals.push(rental);

@@ -206,14 +206,17 @@ fn a_replica_whose_way_back_fails_is_replaced() {
 }
 
 #[test]
-fn the_abandon_time_includes_a_failed_update_and_its_way_back() {
+fn a_failed_update_does_not_shorten_the_time_in_which_a_silent_provider_may_return() {
     let mut scene = updating(STARTING, HANGS);
     scene.after(MINUTE);
     agree_on(&mut scene, OLD);
     scene.decide();
     set(&mut scene, STARTING, HANGS);
+    scene.after(MINUTE - 1);
+    set(&mut scene, Rollout::Unknown, Health::Unreachable);
     let abandon_secs = scene.settings.times.abandon.as_secs();
-    assert_eq!(scene.secs_until_close(HOUR), Some(abandon_secs - MINUTE));
+    let secs = scene.secs_until_close(HOUR).unwrap();
+    assert!(secs.abs_diff(abandon_secs) <= 1, "it is abandoned after {secs} s of silence");
 }
 
 #[test]
