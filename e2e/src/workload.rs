@@ -55,6 +55,8 @@ impl Spec {
             .volume
             .map(|size| format!(", {{name: data, size: {size}, attributes: {{persistent: true}}}}"));
         let (volume, script) = (volume.unwrap_or_default(), serde_json::Value::from(self.script.as_str()));
+        // A provider pays the gas of a light node's lease from its own share of the rent, so that lease costs more.
+        let max_rate = if *mode == "fizz" { 5 } else { 1 };
         let manifest = format!(
             r#"version: "1.0"
 services:
@@ -70,7 +72,7 @@ profiles:
     app:
       resources: {{cpu: {{units: {cpu}}}, memory: {{size: {memory}}}, storage: [{{size: {disk}}}{volume}]}}
   placement:
-    anywhere: {{pricing: {{app: {{token: USD, amount: 1}}}}}}
+    anywhere: {{pricing: {{app: {{token: USD, amount: {max_rate}}}}}}}
 deployment:
   app: {{anywhere: {{profile: app, count: 1}}}}
 "#

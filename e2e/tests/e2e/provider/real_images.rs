@@ -53,7 +53,7 @@ async fn openssh_rsync_and_jobs_reach_a_provider_and_a_light_node() {
     job.args(options.split(' ')).args(["--", "sh", "-c", "tee out/copy < input"]).current_dir(dir.path());
     assert_eq!(output(job).await.unwrap(), "text");
     assert_eq!(local(dir.path(), "cat out/copy; rm -r out").await.unwrap(), "text");
-    let mut job = market.tenant.command(&["run", image, "-d"]);
+    let mut job = market.tenant.command(&["run", image, "-d", "--duration", "1h"]);
     job.args(options.split(' ')).args(["--", "cp", "input", "out/"]).current_dir(dir.path());
     output(market.tenant.command(&["jobs", "fetch", &output(job).await.unwrap()])).await.unwrap();
     assert_eq!(local(dir.path(), "cat out/input").await.unwrap(), "text");
