@@ -78,13 +78,16 @@ impl<'a> Fleet<'a> {
             })
             .collect();
 
-        let has_replacement = members.iter().any(Member::stays);
+        // Only the most needed replica gets a new version. It then stays, and so replaces the others.
+        members.sort_by_key(Member::rank);
+        let mut has_replacement = members.iter().any(Member::stays);
         for member in &mut members {
             let trial = memory.trials.trial;
             member.next_version = next_version(settings, member, version, trial, has_replacement);
             if member.next_version.is_some() && member.condition != Condition::Serving {
                 member.condition = Condition::Updating;
             }
+            has_replacement |= member.stays();
         }
 
         members.sort_by_key(Member::rank);

@@ -73,6 +73,7 @@ fn histories_with_rare_faults_pass() {
         (1_283_158_398, "the clock is set 40 s ahead during a drain"),
         (1_283_159_441, "the maximum is lowered while the key is revoked"),
         (2_645_622_007, "a provider fails during an update in place"),
+        (894_753_145, "a new version comes while a replaced replica drains"),
     ];
     for (seed, fault) in cases {
         assert_eq!(History::new(seed, false).run(), Ok(()), "{fault}");

@@ -77,6 +77,13 @@ fn a_replica_with_volumes_gets_the_new_version_in_its_lease_while_requests_wait(
 }
 
 #[test]
+fn of_two_serving_replicas_only_one_is_updated() {
+    let mut scene = outdated();
+    scene.add(OLD, 2, Health::Serving);
+    assert_eq!(scene.decide().actions, [update_to(NEW)]);
+}
+
+#[test]
 fn running_requests_get_ten_seconds_before_the_manifest_is_sent() {
     let mut scene = outdated();
     scene.lease(1).requests = 1;
