@@ -1,5 +1,7 @@
 //! Orders that lose a race for a provider's room, and direct orders.
 
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
 use std::time::Duration;
 
 use alloy::eips::BlockId;
@@ -12,7 +14,7 @@ use iono_client::leases::order_words;
 use iono_client::order::ProviderFilter;
 use iono_client::{Client, ErrorKind, Manifest, OrderOptions};
 use iono_primitives::Rate;
-use iono_testkit::{Devnet, eventually};
+use iono_testkit::Devnet;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -30,9 +32,10 @@ async fn order_count(client: &Client) -> U256 {
     client.chain().order_book().orderCount().call().await.unwrap()
 }
 
-async fn wait_for_order(client: &Client, order: u64) {
-    let is_placed = async || (order_count(client).await >= U256::from(order)).then_some(());
-    eventually("the order", Duration::from_mins(1), is_placed).await.unwrap();
+/// Reads the progress of a command until it has the receipt of this order.
+fn wait_for_order(progress: &mut impl BufRead, order: u64) {
+    let placed = format!("order {order} is placed");
+    assert!(progress.lines().any(|line| line.unwrap() == placed), "the command has ended without that order");
 }
 
 /// Lets the bidding of an order pass, and decides it from another account.
@@ -138,20 +141,20 @@ async fn an_interrupted_command_ends_its_revived_order() {
     let devnet = quick_market().await;
     let chain = devnet.anvil.provider();
     let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
-    let observer = funded(&devnet).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     let mut command = ann.command(&["deploy", file.to_str().unwrap(), "--allow", &provider.id.to_string()]);
-    let mut deploying = command.spawn().unwrap();
+    let mut deploying = command.stderr(Stdio::piped()).spawn().unwrap();
+    let mut progress = BufReader::new(deploying.stderr.take().unwrap());
     let process = Pid::from_raw(deploying.id().try_into().unwrap());
 
-    wait_for_order(&observer, 1).await;
+    wait_for_order(&mut progress, 1);
     let during_bidding = chain.anvil_snapshot().await.unwrap();
     // The command is stopped while the test changes the chain, or it might decide its order first.
     kill(process, Signal::SIGSTOP).unwrap();
     let_become_void(&devnet, 1).await;
     kill(process, Signal::SIGCONT).unwrap();
-    wait_for_order(&observer, 2).await;
+    wait_for_order(&mut progress, 2);
 
     kill(process, Signal::SIGSTOP).unwrap();
     let old_head = chain.get_block(BlockId::latest()).await.unwrap().unwrap();
