@@ -25,7 +25,8 @@ pub(crate) fn wait_for_signal() -> impl Future<Output = ()> {
 pub(super) async fn clean_up(context: &Context) {
     let Some(client) = context.connected_client() else { return };
     tokio::select! {
-        // Signals are caught only if there is work to wait for. Once caught, they no longer end the process.
+        // Listening for signals keeps Ctrl-C from ending the process from then on. So the listener starts only if the
+        // first branch has to wait.
         biased;
         () = client.end_revived_orders() => {}
         () = async { wait_for_signal().await } => {}

@@ -78,7 +78,7 @@ impl<'a> Fleet<'a> {
             })
             .collect();
 
-        // Only the most needed replica gets a new version. It then stays, and so replaces the others.
+        // Only the most needed replica gets a new version. It then counts as the replacement of the others.
         members.sort_by_key(Member::rank);
         let mut has_replacement = members.iter().any(Member::stays);
         for member in &mut members {
