@@ -33,6 +33,28 @@ pub enum Nonce {
     Operation(u64),
 }
 
+/// Whether a step has left this machine, which tells its sender whether it can happen despite a failure.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Submission {
+    /// No node or bundler is known to have got the step.
+    #[default]
+    Unsent,
+    /// The step was last sent with this nonce, and may have happened.
+    Sent(Nonce),
+    /// The step was sent as a user operation, and another one has used its nonce. Only a re-org can still make it happen.
+    Superseded,
+}
+
+impl Submission {
+    /// The nonce with which the step may have happened.
+    pub fn nonce(self) -> Option<Nonce> {
+        match self {
+            Self::Sent(nonce) => Some(nonce),
+            Self::Unsent | Self::Superseded => None,
+        }
+    }
+}
+
 /// Signs and sends for one account.
 #[async_trait]
 pub trait Account: Send + Sync {

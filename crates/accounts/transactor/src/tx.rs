@@ -36,7 +36,7 @@ use iono_reader::chain::{CONCURRENT_READS, Chain, SentHash, revert_failure};
 use parking_lot::Mutex;
 
 use crate::AccountEvent;
-use crate::account::{Account, Nonce, SentTransaction};
+use crate::account::{Account, Nonce, SentTransaction, Submission};
 use crate::key_folder::{KeyFolder, Shared};
 use crate::paymaster::{Delegation, Journal, OperationSender, paymaster_for};
 pub use crate::step::{ORDERING, Step, StepReceipt};
@@ -151,20 +151,20 @@ impl Sender {
         // Steps that change the same record take turns. Of two commands that close one lease, the second is thus
         // refused in its simulation, which costs no gas.
         let _turn = self.take_turn(Shared::record_of(step.to, &step.input)).await;
-        self.execute(&step, &mut None).await.map(Some)
+        self.execute(&step, &mut Submission::Unsent).await.map(Some)
     }
 
     /// Sends a step as a transaction, or as a user operation if the key lacks the ether, and waits for the receipt.
-    /// `offered` gets the nonce with which it has left this machine, also if it fails then.
+    /// If that fails, `submission` tells whether the step can happen all the same.
     #[doc(hidden)]
-    pub async fn execute(&self, step: &Step, offered: &mut Option<Nonce>) -> Result<StepReceipt> {
+    pub async fn execute(&self, step: &Step, submission: &mut Submission) -> Result<StepReceipt> {
         let gas_limit = self.gas_limit(step, &self.request(step)).await?;
         if self.chain.book.paymaster.is_some() && self.account.local_key().is_some() {
             // The box keeps the state of a user operation out of every future that sends a step.
-            return Box::pin(self.execute_either_way(step, gas_limit, offered)).await;
+            return Box::pin(self.execute_either_way(step, gas_limit, submission)).await;
         }
         let sent = self.submit(step, self.request(step).with_gas_limit(gas_limit)).await?;
-        *offered = Some(Nonce::Transaction(sent.nonce));
+        *submission = Submission::Sent(Nonce::Transaction(sent.nonce));
         self.wait_for_receipt(step, sent).await
     }
 
@@ -173,7 +173,7 @@ impl Sender {
         &self,
         step: &Step,
         gas_limit: u64,
-        offered: &mut Option<Nonce>,
+        submission: &mut Submission,
     ) -> Result<StepReceipt> {
         let (paymaster, delegation) = tokio::try_join!(
             paymaster_for(&self.chain, self.address(), gas_limit),
@@ -183,10 +183,10 @@ impl Sender {
         let nonce_turn = self.lock(Shared::Nonce).await;
         let mut operations = self.operation_sender(&mut journal);
         if let Some(paymaster) = paymaster {
-            let outcome = operations.send(paymaster, step, gas_limit, offered).await;
+            let outcome = operations.send(paymaster, step, gas_limit, submission).await;
             // `Failed` is the kind that reports an earlier attempt at this step, and no refusal may replace that.
             let may_be_refusal = outcome.as_ref().is_err_and(|error| error.kind != ErrorKind::Failed);
-            if may_be_refusal && offered.is_none() {
+            if may_be_refusal && submission.nonce().is_none() {
                 // The state may have changed while this waited for its turn, and callers act on a contract's refusal.
                 self.simulate(step).await?;
             }
@@ -200,7 +200,7 @@ impl Sender {
             operations.check_transaction(step).await?;
         }
         let sent = self.submit_in_turn(step, self.request(step).with_gas_limit(gas_limit)).await?;
-        *offered = Some(Nonce::Transaction(sent.nonce));
+        *submission = Submission::Sent(Nonce::Transaction(sent.nonce));
         // Nodes take only one pending transaction of an account that has code by EIP-7702. So such an account keeps its
         // turn until the receipt, while any other gives it up here.
         let has_code = delegation != Delegation::None;

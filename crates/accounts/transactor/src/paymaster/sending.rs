@@ -28,7 +28,7 @@ use super::draft::{Draft, Priced, other_ways};
 use super::journal::{Journal, SignedOperation};
 use super::user_operation::UserOperation;
 use crate::AccountEvent;
-use crate::account::{Account, Nonce};
+use crate::account::{Account, Nonce, Submission};
 use crate::key_folder::KeyFolder;
 use crate::step::{Step, StepReceipt};
 
@@ -78,13 +78,13 @@ pub async fn next_operation_nonce(chain: &Chain, account: Address, block: u64) -
 }
 
 impl OperationSender<'_> {
-    /// Sends the step and waits for its receipt. If it fails, `offered` has the nonce with which the step may have happened.
+    /// Sends the step and waits for its receipt. If it fails, `submission` tells whether it can happen all the same.
     pub(crate) async fn send(
         &mut self,
         paymaster: &Paymaster,
         step: &Step,
         call_gas: u64,
-        offered: &mut Option<Nonce>,
+        submission: &mut Submission,
     ) -> Result<StepReceipt> {
         self.require_no_pending_transaction(step).await?;
         for _ in 0..MAX_ATTEMPTS {
@@ -92,7 +92,7 @@ impl OperationSender<'_> {
             let NextNonce { block, nonce } = next;
             self.report_earlier_attempt_once(step, nonce).await?;
             let operation = self.sign(paymaster, step, call_gas, next).await?;
-            *offered = Some(Nonce::Operation(nonce));
+            *submission = Submission::Sent(Nonce::Operation(nonce));
 
             let bundlers = self.bundlers(paymaster)?;
             let offer = self.offer(&bundlers, step, &operation, block).await;
@@ -104,10 +104,10 @@ impl OperationSender<'_> {
                 self.update(|journal| journal.forget_nonce(nonce));
                 return self.receipt(step, &used);
             }
-            // Another operation of the key has used the nonce, so this one can never happen, and the step may be signed
+            // Another operation of the key has used the nonce, so this one cannot happen, and the step may be signed
             // again. The winner stays in the journal, since it may be an earlier attempt at the same step.
             self.update(|journal| journal.forget_replaced(nonce, used.operation));
-            *offered = None;
+            *submission = Submission::Superseded;
         }
         let message = format!("cannot {}: other commands send with this key", step.doing);
         Err(Error::new(ErrorKind::Refused, message).hint("it has not happened; try again when they are done"))

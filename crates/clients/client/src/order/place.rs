@@ -18,7 +18,7 @@ use iono_primitives::Region;
 use iono_reader::chain::GasUse;
 use iono_reader::whole_price::WholePrice;
 use iono_time::format::format_span;
-use iono_transactor::account::Nonce;
+use iono_transactor::account::Submission;
 use iono_transactor::allowance;
 use iono_transactor::permit::SignedPermit;
 use iono_transactor::tx::{ORDERING, Sender, Step, StepReceipt};
@@ -205,18 +205,18 @@ struct Progress {
     /// Whether the order may have left this machine. From then on it may exist despite a failure, since an RPC can
     /// refuse a transaction and still forward it.
     may_have_left: bool,
-    /// The nonce with which it was last sent.
-    nonce: Option<Nonce>,
+    /// What became of the last attempt that was sent.
+    submission: Submission,
     /// Makes [`Client::pause_orders`] wait for this order, from when it has a record.
     placing: Option<OwnedRwLockReadGuard<()>>,
 }
 
 impl Progress {
-    /// Whether an order that has failed in this way can never be mined. One that was sent still can, even after a
-    /// revert, if a re-org follows.
+    /// Whether an order that has failed in this way can never be mined. One that was sent still can if a re-org
+    /// follows, even after a revert or the loss of its nonce.
     fn is_certainly_unsent(&self, failure: &Error) -> bool {
         let is_refused = matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined);
-        !self.may_have_left || (is_refused && self.nonce.is_none())
+        !self.may_have_left || (is_refused && self.submission == Submission::Unsent)
     }
 }
 
@@ -277,8 +277,9 @@ impl PendingOrder {
             // A failure does not prove that the order is not placed: the RPC may have forwarded it all the same. It is
             // sent again only if the chain rules that out, or the tenant would pay for two leases.
             if progress.may_have_left
-                && let Some(placed) =
-                    checkpoint.order_since(self.client.chain(), &self.record, progress.nonce).await?
+                && let Some(placed) = checkpoint
+                    .order_since(self.client.chain(), &self.record, progress.submission.nonce())
+                    .await?
             {
                 return Ok(placed);
             }
@@ -391,10 +392,10 @@ impl PendingOrder {
         self.client.store().save_deployment(&self.record).await?;
 
         let broadcasts = sender.account().broadcast_count();
-        let outcome = sender.execute(step, &mut progress.nonce).await;
+        let outcome = sender.execute(step, &mut progress.submission).await;
         let may_have_broadcast = broadcasts.is_none() || broadcasts != sender.account().broadcast_count();
-        // A user operation is no broadcast of the account, but has a nonce once it has left.
-        progress.may_have_left |= may_have_broadcast || progress.nonce.is_some();
+        // A user operation is no broadcast of the account, so only the submission shows that it has left.
+        progress.may_have_left |= may_have_broadcast || progress.submission != Submission::Unsent;
         outcome
     }
 
