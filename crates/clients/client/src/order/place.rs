@@ -207,6 +207,8 @@ struct Progress {
     may_have_left: bool,
     /// What became of the last attempt that was sent.
     submission: Submission,
+    /// Whether the last thing that has left was a user operation whose nonce another one has used.
+    has_lost_nonce: bool,
     /// Makes [`Client::pause_orders`] wait for this order, from when it has a record.
     placing: Option<OwnedRwLockReadGuard<()>>,
 }
@@ -237,6 +239,10 @@ impl PendingOrder {
         // that, and the tenant still learns why this one has failed.
         if placed.as_ref().is_err_and(|failure| progress.is_certainly_unsent(failure)) {
             drop(self.client.store().remove_deployment(self.record.hash).await);
+        }
+        // Otherwise a job would wait for this order as for one that is pending.
+        if placed.is_err() && progress.has_lost_nonce {
+            self.client.ruled_out.note(self.record.hash);
         }
         let MinedOrder { order, block } = placed?;
         self.id = order;
@@ -396,6 +402,7 @@ impl PendingOrder {
         let may_have_broadcast = broadcasts.is_none() || broadcasts != sender.account().broadcast_count();
         // A user operation is no broadcast of the account, so only the submission shows that it has left.
         progress.may_have_left |= may_have_broadcast || progress.submission != Submission::Unsent;
+        progress.has_lost_nonce = progress.submission == Submission::Superseded && !may_have_broadcast;
         outcome
     }
 
