@@ -30,6 +30,8 @@ pub(super) enum Behaviour {
     HangingAfter(usize),
     /// Delivers what it has kept just before the next operation.
     DeliveringFirst,
+    /// Delivers what it has kept in place of the next operation, keeps that one, and is down from then on.
+    SwappingThenDown,
 }
 
 pub(super) struct FaultyBundler {
@@ -124,7 +126,13 @@ async fn answer(
         }
         (Behaviour::Dropping | Behaviour::Stingy, SEND) => {
             keep();
-            json!({ "result": format!("0x{}", "ab".repeat(32)) })
+            acceptance()
+        }
+        (Behaviour::SwappingThenDown, SEND) => {
+            *shared.behaviour.lock().unwrap() = Behaviour::Down;
+            shared.deliver().await;
+            keep();
+            acceptance()
         }
         (Behaviour::Greedy, ESTIMATE) => {
             let mut response = shared.forward(&request).await;
@@ -145,4 +153,9 @@ async fn answer(
         _ => shared.forward(&request).await,
     };
     Ok(Json(response))
+}
+
+/// The answer of a bundler that has taken an operation, with a made-up hash.
+fn acceptance() -> Value {
+    json!({ "result": format!("0x{}", "ab".repeat(32)) })
 }

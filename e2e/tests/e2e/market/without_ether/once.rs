@@ -4,7 +4,7 @@ use std::process::Stdio;
 
 use iono_bindings::IOrderBook;
 use iono_client::ErrorKind;
-use iono_e2e::cli::text;
+use iono_e2e::cli::{number, text};
 use iono_e2e::{Iono, Market, hello};
 use iono_testkit::paymaster::Bundler;
 
@@ -13,6 +13,8 @@ use super::{ETHER, address_of, dollars_of, market_of_dollars};
 
 /// What a repeated command says if the first one has had its effect.
 const HAS_HAPPENED: &str = "has happened in block";
+/// Blocks that are mined while a test asks for a re-org make it begin that much later.
+const BLOCKS_TO_SPARE: u64 = 5;
 const DEPOSIT: [&str; 2] = ["deposit", "1"];
 
 /// When an operation that a bundler has kept reaches the chain: before, during or after the repeated command.
@@ -132,6 +134,36 @@ async fn a_command_that_is_killed_at_any_step_pays_and_orders_once() {
     };
     scene.kill_at_each_step(&["deploy", &manifest], async || scene.orders().await, resume_and_close).await;
     scene.market.check_accounts().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_that_lost_its_nonce_is_resumed_if_a_reorg_places_it() {
+    let mut scene = Scene::start().await;
+    let tenant = scene.tenant.clone();
+    tenant.json(&["deposit", "100"]).await.unwrap();
+
+    // A withdrawal that the bundler has kept takes the order's nonce, and the order's second attempt fails.
+    scene.bundler.behave(Behaviour::Dropping);
+    tenant.expect_failure(&["withdraw", "1", "--receipt-timeout", "2s"]).await.unwrap();
+    let anvil = &scene.market.network.anvil;
+    let before_withdrawal = anvil.head().await.unwrap();
+    anvil.mine(BLOCKS_TO_SPARE).await.unwrap();
+    scene.bundler.behave(Behaviour::SwappingThenDown);
+    let manifest = hello::manifest(scene.market.network.dir(), "superseded", 1).unwrap();
+    tenant.expect_failure(&["deploy", &manifest]).await.unwrap();
+    assert_eq!((scene.deposited().await, scene.orders().await), (99, 0));
+
+    // A re-org frees the nonce, and the first attempt is mined. The real bundler would send the withdrawal again.
+    scene.real_bundler.stop().await.unwrap();
+    anvil.reorg(anvil.head().await.unwrap() - before_withdrawal).await.unwrap();
+    scene.real_bundler.resume().await.unwrap();
+    scene.bundler.behave(Behaviour::Honest);
+    scene.bundler.deliver().await;
+    assert_eq!(scene.orders().await, 1);
+
+    let resumed = tenant.json(&["deploy", "--resume"]).await.unwrap();
+    assert_eq!(number(&resumed, "/0/lease").unwrap(), 1, "{resumed}");
+    scene.market.close(1).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
