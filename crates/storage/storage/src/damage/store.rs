@@ -6,7 +6,7 @@
 //! The file is a SQLite database. Its table `objects` has each object's size, a fingerprint of its content, and the
 //! commit that wrote it (`written_by`). Its table `watch` has the [`Watch`] as JSON.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use iono_database::sqlite::{self, begin_write};
@@ -132,6 +132,7 @@ async fn count(
         commit: head.number,
         baseline: watch.baseline(),
         backups: &watch.backups,
+        backups_with_removals: BTreeSet::new(),
         effect: Effect::default(),
     };
     let mut edits = Edits::new();
@@ -152,6 +153,7 @@ async fn count(
         }
     }
     counter.edit(edits).await?;
+    counter.note_emptied_backups().await?;
     let effect = counter.effect;
     watch.end_commit(head, effect);
     Ok(())
@@ -165,6 +167,8 @@ struct Counter<'a> {
     baseline: u64,
     /// The folders with regular backups, whose losses are also counted apart.
     backups: &'a CountsByFolder,
+    /// Those of them from which the commit has removed a file.
+    backups_with_removals: BTreeSet<String>,
     effect: Effect,
 }
 
@@ -199,6 +203,9 @@ impl Counter<'_> {
                 None => {
                     self.effect.removed += lost_of_baseline;
                     removed.push([Cell::blob(&name)]);
+                    if !name.ends_with('/') {
+                        self.backups_with_removals.extend(backups_around(&name, self.backups));
+                    }
                 }
             }
             self.effect.gone.add(1, old.size.unsigned_abs());
@@ -221,10 +228,28 @@ impl Counter<'_> {
 
     /// Counts lost objects for each regular backup in which this name lies.
     fn count_in_backups(&mut self, name: &str, lost: u64) {
-        let folders = name.match_indices('/').map(|(end, _)| &name[..=end]);
-        for folder in folders.filter(|folder| self.backups.contains_key(*folder)) {
-            *self.effect.lost_by_folder.entry(folder.to_owned()).or_default() += lost;
+        for folder in backups_around(name, self.backups) {
+            *self.effect.lost_by_folder.entry(folder).or_default() += lost;
         }
+    }
+
+    /// Notes the regular backups whose last file the commit has taken. A recursive removal names each object, so only
+    /// what is left tells that.
+    async fn note_emptied_backups(&mut self) -> Result<(), ServiceError> {
+        for folder in std::mem::take(&mut self.backups_with_removals) {
+            // The name of a folder's marker ends with a slash.
+            let has_file: bool = sqlx::query_scalar(
+                "SELECT EXISTS (SELECT 1 FROM objects WHERE name >= ? AND name < ? AND substr(name, -1) != x'2f')",
+            )
+            .bind(folder.as_bytes())
+            .bind(end_of(&folder))
+            .fetch_one(&mut *self.writing)
+            .await?;
+            if !has_file {
+                self.effect.emptied_backups.push(folder);
+            }
+        }
+        Ok(())
     }
 
     /// Removes all objects whose names begin with the prefix, and counts them.
@@ -240,7 +265,11 @@ impl Counter<'_> {
         self.effect.gone.add(objects, bytes as u64);
         self.effect.removed += of_baseline;
         self.count_in_backups(prefix, of_baseline);
-        self.effect.has_removed_backup |= self.backups.keys().any(|folder| folder.starts_with(prefix));
+        if objects > 0 {
+            let backups_below = self.backups.keys().filter(|folder| folder.starts_with(prefix));
+            self.backups_with_removals.extend(backups_below.cloned());
+            self.backups_with_removals.extend(backups_around(prefix, self.backups));
+        }
         sqlx::query("DELETE FROM objects WHERE name >= ? AND name < ?")
             .bind(prefix.as_bytes())
             .bind(end_of(prefix))
@@ -248,6 +277,12 @@ impl Counter<'_> {
             .await?;
         Ok(())
     }
+}
+
+/// The regular backups in which a name lies.
+fn backups_around(name: &str, backups: &CountsByFolder) -> impl Iterator<Item = String> {
+    let folders = name.match_indices('/').map(|(end, _)| &name[..=end]);
+    folders.filter(|folder| backups.contains_key(*folder)).map(str::to_owned)
 }
 
 async fn read(database: impl SqliteExecutor<'_>) -> Result<Watch, ServiceError> {

@@ -60,8 +60,8 @@ pub(super) struct Effect {
     /// The number of the baseline's objects that the commit has removed or overwritten in each folder with regular
     /// backups.
     pub(super) lost_by_folder: CountsByFolder,
-    /// Whether the commit has removed all of such a folder at once.
-    pub(super) has_removed_backup: bool,
+    /// The folders with regular backups whose last file the commit has removed.
+    pub(super) emptied_backups: Vec<String>,
 }
 
 /// A number of objects for each folder, which is written `BUCKET/FOLDER/`.
@@ -94,7 +94,7 @@ struct Burst {
     damage: Damage,
     /// The baseline's objects that were removed or overwritten in each folder with regular backups.
     lost_by_folder: CountsByFolder,
-    /// Whether all of such a folder was removed at once.
+    /// Whether such a folder was left without a file.
     has_removed_backup: bool,
     /// The size of the baseline's objects together.
     bytes_before: u64,
@@ -205,7 +205,7 @@ impl Watch {
         burst.continued_at = self.time;
         burst.damage.removed += effect.removed;
         burst.damage.overwritten += effect.overwritten;
-        burst.has_removed_backup |= effect.has_removed_backup;
+        burst.has_removed_backup |= !effect.emptied_backups.is_empty();
         for (folder, lost) in effect.lost_by_folder {
             *burst.lost_by_folder.entry(folder).or_default() += lost;
         }
@@ -213,6 +213,8 @@ impl Watch {
             let damage = burst.damage;
             self.record(damage);
         }
+        // Its owner may have given the backup up, so the folder counts as one again only with its next run.
+        self.backups.retain(|folder, _| !effect.emptied_backups.contains(folder));
     }
 
     /// Notes that the next commit cannot be read. It tells no time, so it counts from its discovery.

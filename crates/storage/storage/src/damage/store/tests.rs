@@ -128,6 +128,27 @@ async fn a_large_neighbour_does_not_hide_the_loss_of_a_regular_backup() {
 }
 
 #[tokio::test]
+async fn a_small_regular_backup_is_missed_when_its_last_file_goes() {
+    let journal = Journal::new().await;
+    let in_shop = |key: &str| format!("backup/shop/{key}").parse::<ObjectName>().unwrap();
+    let put = |key| Change::Put(in_shop(key), Object::empty(journal.time));
+    let first = finished(begun("backup/shop/", None, 0, 1), 2);
+    journal.put(0..5, "neighbour", 1).await;
+    journal.commit(vec![put("dumps/"), put("dumps/monday"), put("dumps/tuesday")]).await;
+    journal.commit(vec![change_of(&begun("backup/shop/", Some(&first), 2, 2))]).await;
+
+    journal.commit(vec![Change::Delete(in_shop("dumps/monday"))]).await;
+    assert_eq!(journal.found().await, []);
+    journal.commit(vec![Change::Delete(in_shop("dumps/tuesday"))]).await;
+    assert_eq!(journal.found().await, [(3, 2, 0)]);
+
+    journal.store.change(Watch::dismiss).await.unwrap();
+    journal.commit(vec![put("scratch")]).await;
+    journal.commit(vec![Change::Delete(in_shop("scratch"))]).await;
+    assert_eq!(journal.found().await, [], "the folder is no backup any more");
+}
+
+#[tokio::test]
 async fn a_thief_cannot_date_a_removal_before_the_last_check() {
     let mut journal = Journal::new().await;
     journal.put(0..2, "first", 1).await;
