@@ -64,7 +64,8 @@ pub(super) async fn run(
     interval: Option<Duration>,
 ) -> Result<Report> {
     let output = &context.output;
-    if interval.is_some() && !from.is_dir() {
+    let is_missing = from != Path::new(STANDARD_STREAM) && !from.exists();
+    if interval.is_some() && !from.is_dir() && !is_missing {
         output.warn("--every has no effect, since only the backup of a folder has a schedule");
     }
     let progress = |done, total| show_progress(output, done, total);

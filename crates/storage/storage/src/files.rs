@@ -34,7 +34,7 @@ pub(crate) use self::download::{get_into, get_path};
 use self::selection::{Purpose, select};
 pub(crate) use self::source::{FILE_BUFFER_BYTES, open_below};
 pub(crate) use self::tree::{Member, Origin, Tree};
-pub(crate) use self::upload::upload;
+pub(crate) use self::upload::{PlannedUpload, upload};
 pub use self::uploaded::{Action, Step, UploadOptions, Uploaded};
 use crate::vault::Vault;
 use crate::writer::Writer;

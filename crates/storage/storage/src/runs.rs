@@ -16,7 +16,7 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_vault::{Change, ObjectName};
 
 pub use self::record::{Overdue, Run, RunEnd};
-use crate::files::{self, UploadOptions, Uploaded};
+use crate::files::{self, PlannedUpload, UploadOptions, Uploaded};
 use crate::listing;
 use crate::progress::Progress;
 use crate::stage::now;
@@ -36,17 +36,26 @@ pub(crate) async fn back_up(
     if options.is_dry_run || !from.is_dir() {
         return files::upload(vault, from, to, options, progress).await;
     }
-    // The writer is made only for its check, which fails at once if no write could succeed. The commit of the record
-    // would be tried for most of a minute.
-    Writer::new(Arc::clone(vault)).await?;
     let folder = record::folder_of(to);
-    let previous = vault.object(&record::name_of(&folder)).await?;
-    let previous = previous.and_then(|object| Run::read(&folder, &object));
-    let last_commit = vault.index().head().await?.number;
-    let run = Run::begin(folder, previous.as_ref(), interval, last_commit, now());
-    write_record(vault, &run).await?;
 
-    let uploaded = files::upload(vault, from, to, options, progress).await?;
+    // A new schedule is recorded at once, so that a backup which is refused every night becomes overdue.
+    let mut early_run = None;
+    if interval.is_some() && !has_schedule(vault, &folder).await? {
+        // The writer is made only for its check, which fails at once if no write could succeed. The commit of the
+        // record would be tried for most of a minute.
+        Writer::new(Arc::clone(vault)).await?;
+        early_run = Some(begin_run(vault, &folder, interval).await?);
+    }
+    // Otherwise a refused upload is no run, since it has not left the folder half done.
+    let Some(planned) = PlannedUpload::new(vault, from, to, options, progress).await? else {
+        return Ok(Uploaded::interrupted());
+    };
+    let run = match early_run {
+        Some(run) => run,
+        None => begin_run(vault, &folder, interval).await?,
+    };
+
+    let uploaded = planned.carry_out().await?;
     if uploaded.is_interrupted {
         return Ok(uploaded);
     }
@@ -60,6 +69,24 @@ pub(crate) async fn back_up(
     };
     write_record(vault, &run.finish(end)).await?;
     Ok(uploaded)
+}
+
+/// Records the beginning of a folder's next run.
+async fn begin_run(vault: &Vault, folder: &str, interval: Option<Duration>) -> Result<Run> {
+    let previous = latest_run(vault, folder).await?;
+    let last_commit = vault.index().head().await?.number;
+    let run = Run::begin(folder.to_owned(), previous.as_ref(), interval, last_commit, now());
+    write_record(vault, &run).await?;
+    Ok(run)
+}
+
+async fn has_schedule(vault: &Vault, folder: &str) -> Result<bool> {
+    Ok(latest_run(vault, folder).await?.is_some_and(|run| run.interval_seconds.is_some()))
+}
+
+async fn latest_run(vault: &Vault, folder: &str) -> Result<Option<Run>> {
+    let record = vault.object(&record::name_of(folder)).await?;
+    Ok(record.and_then(|record| Run::read(folder, &record)))
 }
 
 /// Commits a run as its folder's record, in place of the one before.

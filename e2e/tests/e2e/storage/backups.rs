@@ -120,7 +120,9 @@ impl Scene {
     async fn sync_removes_only_what_is_surely_gone(&self) {
         self.shell("mkdir unmounted; echo kept > tree/cache/kept").await;
         self.run("put tree/cache/kept backup/tree/cache/", 0).await;
+        let log_before = self.run("log", 0).await;
         self.run("sync unmounted backup/tree", 2).await;
+        assert_eq!(self.run("log", 0).await, log_before, "a refused sync is no run");
 
         let make_long_name = "long=$(printf %0250d 0); mkdir -p tree/deep/$long/$long/$long/$long
                               echo lost > tree/deep/$long/$long/$long/$long/$long";

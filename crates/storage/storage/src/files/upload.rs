@@ -34,7 +34,7 @@ use crate::vault::Vault;
 use crate::write::WriteError;
 use crate::writer::{NewObject, Writer};
 
-/// Plans the upload, stores each file, and then removes the objects without a file if the options ask for that.
+/// Plans an upload, and carries it out.
 pub(crate) async fn upload(
     vault: &Arc<Vault>,
     from: &Path,
@@ -42,60 +42,95 @@ pub(crate) async fn upload(
     options: &UploadOptions,
     progress: Progress<'_>,
 ) -> Result<Uploaded> {
-    let exclusions = Exclusions::new(&options.exclude)?;
-    let metadata =
-        from.metadata().or_fail(ErrorKind::Usage, format_args!("cannot read {}", from.display()))?;
-    let mut plan = if metadata.is_dir() {
-        tokio::task::block_in_place(|| Plan::of_folder(from, to, &exclusions, options))
-    } else if options.removes_others {
-        let why = format!("{} is no folder", from.display());
-        return Err(Error::new(ErrorKind::Usage, why).hint("`iono storage put` stores a single file"));
-    } else {
-        Plan::of_file(from, &metadata, to)?
-    };
-    // The plan of an upload that was stopped lacks files.
-    if options.stop.is_cancelled() {
-        return Ok(Uploaded { is_interrupted: true, ..Uploaded::default() });
+    match PlannedUpload::new(vault, from, to, options, progress).await? {
+        Some(planned) => planned.carry_out().await,
+        None => Ok(Uploaded::interrupted()),
     }
-    if options.archive {
-        plan.find_hard_links(from);
-    }
-    let counter = ProgressCounter::new(progress, plan.items.iter().map(|item| item.size).sum());
-    let mut upload = Upload::begin(vault, options, counter).await?;
-    let mut surplus = Vec::new();
-    if options.removes_others {
-        surplus = surplus::find(vault, from, to, &plan, &exclusions).await?;
-    }
-    let Plan { items, skipped, failed, has_lost_files, losses, .. } = plan;
-    upload.done.stored.skipped = skipped;
-    upload.done.failed = failed;
-    upload.has_lost_files = has_lost_files;
-    upload.losses = losses;
+}
 
-    // Store one name of each file first. The further names of hard-linked files need those objects to be committed.
-    let Rounds { first_names, further_names } = Rounds::of(vault, &items).await?;
-    upload.store_all(from, &first_names, metadata.is_dir()).await?;
-    if !further_names.is_empty() {
-        upload.flush().await?;
-        upload.store_all(from, &further_names, metadata.is_dir()).await?;
-        // Nothing may be removed before it is certain that these names are stored.
-        upload.flush().await?;
+/// An upload that has passed all its checks, and has not changed the vault yet.
+pub(crate) struct PlannedUpload<'a> {
+    upload: Upload<'a>,
+    from: &'a Path,
+    to: &'a ObjectName,
+    /// That of `from`, when the plan was made.
+    metadata: Metadata,
+    exclusions: Exclusions,
+    items: Vec<Item>,
+    /// The objects that have no file, if the options ask for their removal.
+    surplus: Vec<Entry>,
+}
+
+impl<'a> PlannedUpload<'a> {
+    /// Finds what is to be stored and removed. Returns `None` if the upload is stopped meanwhile.
+    pub(crate) async fn new(
+        vault: &'a Arc<Vault>,
+        from: &'a Path,
+        to: &'a ObjectName,
+        options: &'a UploadOptions,
+        progress: Progress<'a>,
+    ) -> Result<Option<Self>> {
+        let exclusions = Exclusions::new(&options.exclude)?;
+        let metadata =
+            from.metadata().or_fail(ErrorKind::Usage, format_args!("cannot read {}", from.display()))?;
+        let mut plan = if metadata.is_dir() {
+            tokio::task::block_in_place(|| Plan::of_folder(from, to, &exclusions, options))
+        } else if options.removes_others {
+            let why = format!("{} is no folder", from.display());
+            return Err(Error::new(ErrorKind::Usage, why).hint("`iono storage put` stores a single file"));
+        } else {
+            Plan::of_file(from, &metadata, to)?
+        };
+        // The plan of an upload that was stopped lacks files.
+        if options.stop.is_cancelled() {
+            return Ok(None);
+        }
+        if options.archive {
+            plan.find_hard_links(from);
+        }
+        let counter = ProgressCounter::new(progress, plan.items.iter().map(|item| item.size).sum());
+        let mut upload = Upload::begin(vault, options, counter).await?;
+        let mut surplus = Vec::new();
+        if options.removes_others {
+            surplus = surplus::find(vault, from, to, &plan, &exclusions).await?;
+        }
+        let Plan { items, skipped, failed, has_lost_files, losses, .. } = plan;
+        upload.done.stored.skipped = skipped;
+        upload.done.failed = failed;
+        upload.has_lost_files = has_lost_files;
+        upload.losses = losses;
+        Ok(Some(Self { upload, from, to, metadata, exclusions, items, surplus }))
     }
 
-    // Remove the objects that the folder has no file for. Any failure prevents that, also a folder that has gone.
-    if metadata.is_dir() && !is_still_there(from, &metadata) {
-        upload.done.failed.push(about(from, "it was moved or unmounted meanwhile"));
+    /// Stores each file, and then removes the surplus objects.
+    pub(crate) async fn carry_out(self) -> Result<Uploaded> {
+        let Self { mut upload, from, to, metadata, exclusions, items, surplus } = self;
+
+        // Store one name of each file first. The further names of hard-linked files need those objects to be committed.
+        let Rounds { first_names, further_names } = Rounds::of(upload.vault, &items).await?;
+        upload.store_all(from, &first_names, metadata.is_dir()).await?;
+        if !further_names.is_empty() {
+            upload.flush().await?;
+            upload.store_all(from, &further_names, metadata.is_dir()).await?;
+            // Nothing may be removed before it is certain that these names are stored.
+            upload.flush().await?;
+        }
+
+        // Remove the objects that the folder has no file for. Any failure prevents that, also a folder that has gone.
+        if metadata.is_dir() && !is_still_there(from, &metadata) {
+            upload.done.failed.push(about(from, "it was moved or unmounted meanwhile"));
+        }
+        upload.remove(surplus).await?;
+        upload.flush().await?;
+        if metadata.is_dir() {
+            upload.stamps.forget_removed(&format!("{}/{}", to.bucket(), folder_prefix(to))).await?;
+        }
+        let mut done = upload.done;
+        done.stored.skipped.extend(upload.losses.into_reasons());
+        done.unused_patterns = upload.options.exclude.clone();
+        done.unused_patterns.retain(|pattern| !exclusions.has_used(pattern));
+        Ok(done)
     }
-    upload.remove(surplus).await?;
-    upload.flush().await?;
-    if metadata.is_dir() {
-        upload.stamps.forget_removed(&format!("{}/{}", to.bucket(), folder_prefix(to))).await?;
-    }
-    let mut done = upload.done;
-    done.stored.skipped.extend(upload.losses.into_reasons());
-    done.unused_patterns = options.exclude.clone();
-    done.unused_patterns.retain(|pattern| !exclusions.has_used(pattern));
-    Ok(done)
 }
 
 /// The state of one upload. An item is one file, link or folder of its plan.

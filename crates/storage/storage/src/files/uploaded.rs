@@ -77,6 +77,11 @@ pub enum Action {
 }
 
 impl Uploaded {
+    /// The report of an upload that was stopped before its first file.
+    pub(crate) fn interrupted() -> Self {
+        Self { is_interrupted: true, ..Self::default() }
+    }
+
     /// What was stored, or an error if any file has failed.
     pub(crate) fn into_complete(self) -> Result<Transferred> {
         let Some(first) = self.failed.first() else { return Ok(self.stored) };
