@@ -53,6 +53,8 @@ pub(crate) struct Behaviour {
     pub(crate) later_features: Option<&'static [&'static str]>,
     /// Publishes no free memory once the market has an order, as if another tenant had been faster.
     pub(crate) fills_up: bool,
+    /// Takes requests to delete the volumes of an ended lease.
+    pub(crate) keeps_volumes: bool,
     /// Dimension and message of its reason for no bid.
     pub(crate) declines: (&'static str, &'static str),
     /// Host name of its registered endpoint; it always listens at 127.0.0.1.
@@ -73,6 +75,7 @@ impl Default for Behaviour {
             features: &[],
             later_features: None,
             fills_up: false,
+            keeps_volumes: false,
             declines: ("memory", "memory 3 GiB short on the only node"),
             name: "127.0.0.1",
         }
@@ -101,6 +104,8 @@ struct ProviderState {
     manifests: Mutex<HashMap<LeaseId, SaltedManifest>>,
     /// Only then does it say that a lease without a manifest is paused.
     has_lost_manifests: AtomicBool,
+    /// Whether a tenant has asked it to delete the volumes of an ended lease.
+    has_deleted_volumes: AtomicBool,
     /// Number of status answers that will call a running lease closed.
     false_closes: AtomicU32,
     /// Port of the HTTP server that replaces all containers.
@@ -143,6 +148,7 @@ impl FakeProvider {
             rpc: devnet.anvil.provider().clone(),
             manifests: Mutex::default(),
             has_lost_manifests: AtomicBool::new(false),
+            has_deleted_volumes: AtomicBool::new(false),
             false_closes: AtomicU32::new(0),
             http_port: start_http_server().await,
             files: files.path().join("data"),
@@ -177,6 +183,10 @@ impl FakeProvider {
 
     pub(crate) fn has_manifest(&self, lease: u64) -> bool {
         self.state.manifests.lock().unwrap().contains_key(&LeaseId(lease))
+    }
+
+    pub(crate) fn has_deleted_volumes(&self) -> bool {
+        self.state.has_deleted_volumes.load(Ordering::Relaxed)
     }
 
     /// Pauses a lease, as a provider does when it lost manifest and workload. It resumes once it has a manifest.

@@ -1,12 +1,22 @@
 //! Leases from the tenant's side, over real connections to a test provider.
 
-use alloy::primitives::B256;
+use alloy::primitives::{Address, B256};
 use alloy::providers::Provider as _;
 use iono_bindings::{IProviderRegistry, ProviderRecord};
+use iono_client::spending_keys::Limits;
+use iono_client::{ErrorKind, Manifest, OrderOptions};
+use iono_time::HOUR;
 use serde_json::Value;
 
 use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
+use crate::shared_client::funded;
+
+fn hello_with_volume() -> String {
+    let storage = "[{size: 64Mi}, {name: data, size: 64Mi, attributes: {persistent: true}}]";
+    let mount = "    params: {storage: {data: {mount: /data}}}\n    env:";
+    HELLO.replace("size: 128Mi", storage).replace("    env:", mount)
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_of_an_earlier_release_gets_no_new_keys() {
@@ -39,16 +49,37 @@ async fn status_does_not_restart_a_lease_whose_volume_may_be_lost() {
     let devnet = quick_market().await;
     let provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
-    let storage = "[{size: 64Mi}, {name: data, size: 64Mi, attributes: {persistent: true}}]";
-    let manifest = HELLO
-        .replace("size: 128Mi", storage)
-        .replace("    env:", "    params: {storage: {data: {mount: /data}}}\n    env:");
-    ann.json(&["deploy", ann.write("volume.yaml", &manifest).to_str().unwrap()]);
+    ann.json(&["deploy", ann.write("volume.yaml", &hello_with_volume()).to_str().unwrap()]);
     provider.lose_manifests();
     let shown = ann.run(&["status", "1"]).stdout;
     assert!(shown.contains("would then start empty") && !provider.has_manifest(1), "{shown}");
     ann.json(&["send-manifest", "1"]);
     assert!(provider.has_manifest(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_that_has_ended_by_itself_keeps_its_volume_until_its_owner_closes_it() {
+    let devnet = quick_market().await;
+    let provider =
+        FakeProvider::start(&devnet, 1, Behaviour { keeps_volumes: true, ..Behaviour::default() }).await;
+    let client = funded(&devnet).await;
+    let tokens = client.tokens().await.unwrap();
+    let token = client.pick_token(&tokens, None).unwrap();
+    let limits = Limits { daily: token.parse("100").unwrap(), max_rate: None, expires_at: None };
+    let key = client.create_spending_key("notes", token, Address::repeat_byte(1), limits).await.unwrap();
+    let mut options = OrderOptions::default();
+    options.wallet = Some(key.wallet());
+    let order = client.place_order(&Manifest::from_text(hello_with_volume()), &options).await.unwrap();
+    let lease = order.wait().await.unwrap().lease;
+
+    // A controller's close finds the paid time over, and its repetition finds the lease closed.
+    devnet.anvil.advance(3 * HOUR).await.unwrap();
+    client.order(lease).end().await.unwrap();
+    assert_eq!(client.order(lease).end().await.unwrap_err().kind, ErrorKind::Refused);
+    assert!(!provider.has_deleted_volumes());
+
+    assert!(client.lease(lease).close().await.unwrap().deleted_kept_volumes);
+    assert!(provider.has_deleted_volumes());
 }
 
 #[tokio::test(flavor = "multi_thread")]

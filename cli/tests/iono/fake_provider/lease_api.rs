@@ -82,6 +82,14 @@ impl LeaseService for ProviderState {
         self.manifest(lease).ok_or_else(|| ApiError::not_found("no manifest was sent", "send it"))
     }
 
+    async fn delete_kept(&self, _: LeaseId) -> Result<(), ApiError> {
+        if !self.behaviour.keeps_volumes {
+            return Err(ApiError::unsupported());
+        }
+        self.has_deleted_volumes.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
     async fn status(&self, lease: LeaseId) -> Result<LeaseStatus, ApiError> {
         let words = self.lease_words(lease.0).await;
         let lies =

@@ -228,6 +228,11 @@ impl Lease {
             transactions,
         };
 
+        // The volumes of a replica that has ended by itself may be the only copy of its service's data.
+        let may_delete_volumes = async || {
+            replica_volumes == ReplicaVolumes::Delete || !self.may_be_replica_with_volumes(words.wallet).await
+        };
+
         // If the lease has ended already, a close only asks its provider to delete the volumes that it has kept.
         let deletes_replica_volumes =
             replica_volumes == ReplicaVolumes::Delete && self.may_be_replica_with_volumes(words.wallet).await;
@@ -235,7 +240,7 @@ impl Lease {
         // After the tenant's own close, a provider keeps only the volumes of a service's replica.
         let is_closed_by_tenant = words.close_reason() == Some(CloseReason::TenantClosed);
         let may_have_kept_volumes = is_closed && (!is_closed_by_tenant || deletes_replica_volumes);
-        if may_have_kept_volumes && !self.client.is_dry_run() {
+        if may_have_kept_volumes && !self.client.is_dry_run() && may_delete_volumes().await {
             let has_deleted = self.delete_volumes().await;
             if has_deleted {
                 let cost = self.final_cost(&order).await;
@@ -252,7 +257,7 @@ impl Lease {
         // If the paid time had run out, the contract gives that as the reason, and not the tenant's close. The provider
         // then cannot tell from the chain that the data is not wanted, so it is asked to delete the volumes.
         let has_expired = event.as_ref().is_some_and(|event| event.reason == CloseReason::Expired.code());
-        let has_deleted = has_expired && self.delete_volumes().await;
+        let has_deleted = has_expired && may_delete_volumes().await && self.delete_volumes().await;
         if deletes_replica_volumes && !has_expired {
             self.delete_volumes().await;
         }
@@ -277,7 +282,7 @@ impl Lease {
     /// Whether the lease may be a service's replica with persistent volumes. Services pay from spending keys, so no
     /// other lease is one. This never fails, since a failure to read the chain must not keep a lease from being closed.
     async fn may_be_replica_with_volumes(&self, wallet: u64) -> bool {
-        if !matches!(self.client.spending_key_of(wallet).await, Ok(Some(_))) {
+        if matches!(self.client.spending_key_of(wallet).await, Ok(None)) {
             return false;
         }
         let Ok(terms) = terms::load(self.client.chain(), self.id).await else { return true };

@@ -11,6 +11,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use iono_bindings::ILeaseBook::LeaseBook_WrongState;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_primitives::LeaseId;
 use iono_service_rules::{Action, CloseReason, LastOrder, Placement, Rollout, Version};
@@ -161,12 +162,15 @@ impl Controller {
         let client = connection.client.clone();
         let deletes_volumes = self.data.has_dispensable_volumes(replica);
         self.jobs.start(Job::Close(replica), async move {
-            let ended = client.order(replica.0).end().await;
-            let has_closed_lease = matches!(ended, Ok(Some(_)));
-            if deletes_volumes && has_closed_lease {
+            let has_ended_lease = match client.order(replica.0).end().await {
+                // The lease has ended meanwhile, which is all that the close was for.
+                Err(error) if error.is_revert::<LeaseBook_WrongState>() => Ok(true),
+                ended => ended.map(|closed| closed.is_some()),
+            };
+            if deletes_volumes && has_ended_lease == Ok(true) {
                 client.lease(replica.0).delete_volumes().await;
             }
-            Outcome::Changed(replica, ended.map(drop))
+            Outcome::Changed(replica, has_ended_lease.map(drop))
         });
     }
 
