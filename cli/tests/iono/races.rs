@@ -270,6 +270,8 @@ async fn a_late_cancel_and_the_status_tell_of_the_lease_that_is_billed() {
         }
     };
     assert!(warnings.iter().any(|warning| warning.contains("has no manifest yet")), "{warnings:?}");
+    let warnings_of_list = client.leases(false).await.unwrap().leases[0].warnings();
+    assert!(warnings_of_list[0].contains("has no manifest yet"), "{warnings_of_list:?}");
 
     let refusal = client.order(order).cancel().await.unwrap_err();
     assert!(refusal.hint.unwrap().contains("`iono close 1`"));

@@ -88,6 +88,14 @@ impl LeaseHealth {
         Self { renewal_problem: renewal.and_then(RenewalStatus::problem), notice, ..self }
     }
 
+    /// Takes the services that the lease's provider has reported.
+    pub fn note_services(&mut self, services: Vec<ServiceSummary>) {
+        let is_billed = !self.is_paused && self.seconds_left > 0;
+        // Every manifest has a service.
+        self.lacks_manifest = is_billed && services.is_empty();
+        self.services = services;
+    }
+
     /// A lease as findings name it.
     pub fn about(id: u64, name: Option<&str>) -> About {
         let title = name.map_or_else(|| format!("lease {id}"), |name| format!("lease {id} ({name})"));
@@ -156,7 +164,7 @@ impl LeaseHealth {
 impl LeaseSummary {
     /// What decides about the lease's findings; `None` unless it is active or paused.
     pub fn health(&self) -> Option<LeaseHealth> {
-        Some(LeaseHealth {
+        let mut health = LeaseHealth {
             id: self.order,
             name: self.name.clone(),
             provider: self.provider?,
@@ -164,10 +172,13 @@ impl LeaseSummary {
             ends_at: self.ends_at?,
             seconds_left: self.seconds_left?,
             ends_soon: self.warning.is_some(),
-            services: self.services.clone().unwrap_or_default(),
             provider_error: self.provider_error.clone(),
             ..LeaseHealth::default()
-        })
+        };
+        if let Some(services) = &self.services {
+            health.note_services(services.clone());
+        }
+        Some(health)
     }
 
     /// Sentences about what needs the tenant's attention.

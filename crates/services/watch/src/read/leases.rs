@@ -133,7 +133,7 @@ async fn live_lease(
 ) -> LiveLease {
     if !was_asked {
         match ask_provider(client, health.id).await {
-            Ok(services) => health.services = services,
+            Ok(services) => health.note_services(services),
             Err(reason) => health.provider_error = Some(reason),
         }
     }
