@@ -23,6 +23,8 @@ use crate::event::{Event, format_finding};
 const TEXT_NAME: &str = "deploy.yaml";
 /// The names, without their endings, of the files that `docker compose` finds by itself.
 const COMPOSE_STEMS: [&str; 2] = ["compose", "docker-compose"];
+/// Docker starts no container with less memory.
+const MIN_MEMORY_MIB: u32 = 6;
 
 /// A workload's description in ICL, Akash SDL or Compose. The operation that uses it reports its mistakes.
 #[derive(Clone)]
@@ -169,6 +171,8 @@ impl Manifest {
         if kind == FileKind::Compose {
             deployment.warnings.extend(self.unread_override());
         }
+        let too_small = too_little_memory(deployment);
+        deployment.unavailable.extend(too_small);
         project.builds.retain(|build| !self.images.contains_key(&build.service));
         for build in &mut project.builds {
             let folder = self.folder.as_deref().ok_or_else(|| needs_a_file(build))?;
@@ -370,6 +374,18 @@ pub fn format_findings(path: &Path, found: &[Diagnostic]) -> String {
     found.iter().map(|one| format_finding(path, one)).collect::<Vec<_>>().join("\n")
 }
 
+/// A finding for each service that could not start. Its provider would refuse it only when the lease is billed.
+fn too_little_memory(deployment: &Deployment) -> Vec<Diagnostic> {
+    let services = deployment.services.iter().map(|entry| &entry.service);
+    let too_small = services.filter(|service| service.resources.memory < MIN_MEMORY_MIB);
+    let messages = too_small.map(|service| {
+        format!("service `{}`: a container needs at least {MIN_MEMORY_MIB}Mi of memory", service.name)
+    });
+    messages
+        .map(|message| Diagnostic { line: 1, column: 1, severity: Severity::Unavailable, message })
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -438,6 +454,16 @@ mod tests {
         let failure = Manifest::from_file(&path).unwrap().parse().unwrap_err();
         assert_eq!(failure.kind, ErrorKind::Manifest);
         assert!(failure.message.contains("bad.yaml:2:"), "{}", failure.message);
+    }
+
+    #[test]
+    fn no_provider_serves_a_container_with_too_little_memory() {
+        let findings = |memory: &str| {
+            let text = format!("services: {{web: {{image: nginx, mem_limit: {memory}}}}}");
+            Manifest::from_text(text).parse().unwrap().unavailable
+        };
+        assert!(findings("6m").is_empty());
+        assert_eq!(findings("5m")[0].message, "service `web`: a container needs at least 6Mi of memory");
     }
 
     #[test]
