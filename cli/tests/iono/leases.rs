@@ -67,8 +67,7 @@ async fn a_replica_that_has_ended_by_itself_keeps_its_volume_until_its_owner_clo
     let token = client.pick_token(&tokens, None).unwrap();
     let limits = Limits { daily: token.parse("100").unwrap(), max_rate: None, expires_at: None };
     let key = client.create_spending_key("notes", token, Address::repeat_byte(1), limits).await.unwrap();
-    let mut options = OrderOptions::default();
-    options.wallet = Some(key.wallet());
+    let options = OrderOptions { wallet: Some(key.wallet()), ..OrderOptions::default() };
     let order = client.place_order(&Manifest::from_text(hello_with_volume()), &options).await.unwrap();
     let lease = order.wait().await.unwrap().lease;
 
