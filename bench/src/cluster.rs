@@ -87,8 +87,9 @@ async fn compare() -> Result<Vec<Figure>> {
 /// Runs a measurement in a child process.
 async fn measure_in_child(leases: u64) -> Result<Cost> {
     let mut command = Command::new(std::env::current_exe()?);
-    command.arg("cluster").env(LEASES_VARIABLE, leases.to_string()).stderr(Stdio::inherit());
-    let output = command.output().await?;
+    command.arg("cluster").env(LEASES_VARIABLE, leases.to_string()).stdout(Stdio::piped());
+    // `output` would take the child's standard error too, and hide why it has failed.
+    let output = command.spawn()?.wait_with_output().await?;
     ensure!(output.status.success(), "the measurement with {leases} leases ended with {}", output.status);
     serde_json::from_slice(&output.stdout).context("the measurement said nothing")
 }
@@ -141,7 +142,7 @@ async fn run_leases(
             runtime.store_manifest(lease, &[0; 2_048]).await?;
             match runtime.apply(&workload(lease), &NoEndpointUpdater).await {
                 // The pods never become ready, since no node matches.
-                Err(RuntimeError::NotReady { .. }) => anyhow::Ok(()),
+                Err(RuntimeError::Engine(reason)) if reason.contains("no node takes it") => anyhow::Ok(()),
                 other => anyhow::bail!("lease {lease}: {other:?}"),
             }
         }
