@@ -1,6 +1,7 @@
 //! A job from Python against `iono run`. The time of Python includes the start and the end of interpreter and server.
 
-use std::time::Instant;
+use std::cell::Cell;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use iono_e2e::examples::HELLO_IMAGE;
@@ -12,13 +13,16 @@ use tokio::process::Command;
 use crate::figure::Figure;
 use crate::stats::{median, run_alternating, seconds};
 
-/// Where in a block's interval a run starts changes its time by more than the bound allows, so there are many runs.
 const RUNS: usize = 11;
+/// The time between the blocks of the test's chain.
+const BLOCK_TIME: Duration = Duration::from_secs(1);
 
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let market = Market::open_on(Network::with_default_terms().await?, ProviderPlan::new("fair")).await?;
-    let from_python = async || time(python_job(&market)?).await;
-    let from_shell = async || time(jobs::run(&market.tenant, market.network.dir(), "", "true")).await;
+    let (python_delay, shell_delay) = (StartDelay::default(), StartDelay::default());
+    let from_python = async || time(python_job(&market)?, &python_delay).await;
+    let from_shell =
+        async || time(jobs::run(&market.tenant, market.network.dir(), "", "true"), &shell_delay).await;
     let (python_runs, shell_runs) = run_alternating(RUNS, from_python, from_shell).await?;
 
     let python_seconds = median(&python_runs);
@@ -45,7 +49,21 @@ fn python_job(market: &Market) -> Result<Command> {
     Ok(command)
 }
 
-async fn time(command: Command) -> Result<f64> {
+/// Spreads the starts of one side's runs evenly over a block's interval. A run ends just after a block, so the next one
+/// would always begin there and last a whole number of blocks. One block is more than the bound allows.
+#[derive(Default)]
+struct StartDelay(Cell<Duration>);
+
+impl StartDelay {
+    async fn wait(&self) {
+        let delay = self.0.get();
+        self.0.set(delay + BLOCK_TIME.div_f64(RUNS as f64));
+        tokio::time::sleep(delay).await;
+    }
+}
+
+async fn time(command: Command, delay: &StartDelay) -> Result<f64> {
+    delay.wait().await;
     let start = Instant::now();
     output(command).await?;
     Ok(seconds(start))
