@@ -128,7 +128,7 @@ async fn a_large_neighbour_does_not_hide_the_loss_of_a_regular_backup() {
 }
 
 #[tokio::test]
-async fn a_small_regular_backup_is_missed_when_its_last_file_goes() {
+async fn the_removal_of_a_small_backups_last_file_is_found() {
     let journal = Journal::new().await;
     let in_shop = |key: &str| format!("backup/shop/{key}").parse::<ObjectName>().unwrap();
     let put = |key| Change::Put(in_shop(key), Object::empty(journal.time));
